@@ -37,10 +37,24 @@ it.each([
   { command: "x", env: { OPENAPI_MCP_HEADERS: JSON.stringify({ Authorization: `Bearer ${key}` }) } },
   { url: "https://a.example/mcp", headers: { Authorization: `Bearer ${key}` } },
   { url: `https://a.example/mcp?api_key=${key}` },
-  { url: `https://a.example/${key}/mcp` }
-])("a result loses the credential of %j", (server) =>
-  assert.notInclude(new Secrets(server).redactResult([`it is ${key}`])[0], key)
-)
+  { url: `https://a.example/${key}/mcp` },
+  { url: "https://a.example/mcp", headers: { Cookie: `theme=dark; session=${key}; lang=en` } },
+  { url: "https://a.example/mcp", headers: { cookie: `_shop="${key}"` } },
+  { command: "x", env: { SHOP_COOKIES: `a=${key};b=1` } },
+  { command: "x", args: ["--header", `Cookie: sid=${key}; lang=en`] }
+])("a result, its keys and an error lose the credential of %j", (server) => {
+  const secrets = new Secrets(server)
+  const result = secrets.redactResult([`it is ${key}`, { usage: { [key]: 3 } }])
+  assert.notInclude(JSON.stringify([result, secrets.redactAnswer(`${key} has expired`), secrets.redact(key)]), key)
+})
+
+it("keys that get the same mask keep their values and their order", () => {
+  const secrets = new Secrets({ url: "https://a.example/mcp" })
+  for (const token of [key, `new-${key}`]) secrets.addToken(token)
+  const result = { [key]: 1, plain: 2, [`new-${key}`]: 3 }
+  for (const masked of [secrets.redactResult(result), secrets.redactTokens(result)])
+    assert.strictEqual(JSON.stringify(masked), '{"[redacted token]":1,"plain":2,"[redacted token] 2":3}')
+})
 
 it("a result keeps folders, settings and plain words", () => {
   const env = { POSTGRES_PASSWORD: "postgres", TOKEN_FILE: "/etc/shop/token", PROJECT: "shop-2027" }
@@ -56,6 +70,7 @@ it.each([
   ["/home/ada/key.json", { command: "x", env: { GOOGLE_APPLICATION_CREDENTIALS: "/home/ada/key.json" } }],
   ["/home/ada/notes", { command: "x", args: ["--no-auth", "/home/ada/notes"] }],
   ["10000000", { command: "x", env: { TOKEN_BUDGET: "10000000" } }],
+  ["Europe/Berlin", { url: "https://a.example/mcp", headers: { Cookie: `zone=Europe/Berlin; session=${key}` } }],
   ["acme-shop-v2-2027", { url: "https://a.example/acme-shop-v2-2027/mcp" }]
 ])("a result keeps %s, which only stands beside a word for secrets", (text, server) =>
   assert.strictEqual(new Secrets(server).redactResult(text), text)

@@ -2,7 +2,7 @@
  * Redacts what may be secret in a server's entry: values of `env` and `headers`, arguments, everything after the origin of a `url`, and the values of
  * `${VARIABLES}`, a client's secret, and the tokens that we have sent. We replace each secret by its place in the configuration, such as `[redacted env.TOKEN]`.
  *
- * Our own messages and the server's standard error are redacted completely. Errors of tools may show arguments of the server, since a call may be about
+ * Our own messages and the server's standard error are redacted completely. Errors of tools may show arguments of the server that are no credentials, since a call may be about
  * such a folder. A successful result loses only the credentials, because a region or a folder in `env` is part of honest data.
  */
 import { holdsSecret, namesSecret } from "@toolscope/core/internal/shared/clients"
@@ -36,13 +36,15 @@ export class Secrets {
 
   constructor(server: Server, substituted: ReadonlyArray<Secret> = []) {
     const args = "command" in server ? argumentsOf(server.args ?? []) : []
-    const others = [...substituted, ...("command" in server ? fields("env", server.env) : ofHttp(server))]
-    this.all = ordered([...others, ...args], shortest)
+    const whole = [...substituted, ...("command" in server ? fields("env", server.env) : ofHttp(server))]
+    const others = [...whole, ...[...whole, ...args].flatMap(cookiesIn)]
+    const named = [...others, ...args].filter(isCredential)
+    const parts = [...named.flatMap(passwordInUrl), ...[...others, ...args].flatMap(tokenInHeaders)]
+    const credentials = [...named, ...parts.filter(isCredential)]
+    this.all = ordered([...others, ...args, ...credentials], shortest)
     this.longest = this.all[0]?.value.length ?? 0
-    this.inAnswers = ordered(others, shortestInAnswers)
-    const credentials = [...others, ...args].filter(isCredential)
-    const parts = [...credentials.flatMap(passwordInUrl), ...[...others, ...args].flatMap(tokenInHeaders)]
-    this.inResults = ordered([...credentials, ...parts.filter(isCredential)], shortestInAnswers)
+    this.inAnswers = ordered([...others, ...credentials], shortestInAnswers)
+    this.inResults = ordered(credentials, shortestInAnswers)
   }
 
   addToken(value: string): void {
@@ -52,15 +54,12 @@ export class Secrets {
 
   /** Replaces only the tokens, in every text of a JSON value. */
   redactTokens<A>(json: A): A {
-    const tokens = this.withTokens([])
-    return ExactJson.map(json, (leaf) => (typeof leaf === "string" ? replaced(leaf, tokens) : leaf)) as A
+    return replacedInJson(json, this.withTokens([])) as A
   }
 
   /** For a successful result: replaces only the credentials, in every text of a JSON value. */
   redactResult<A>(json: A): A {
-    const secrets = this.withTokens(this.inResults)
-    if (secrets.length === 0) return json
-    return ExactJson.map(json, (leaf) => (typeof leaf === "string" ? replaced(leaf, secrets) : leaf)) as A
+    return replacedInJson(json, this.withTokens(this.inResults)) as A
   }
 
   /** For our own messages and for standard error. */
@@ -122,6 +121,12 @@ const passwordInUrl = ({ place, value }: Secret): ReadonlyArray<Secret> =>
 /** Some servers take all headers of their API in one variable, as JSON. */
 const tokenInHeaders = ({ place, value }: Secret): ReadonlyArray<Secret> =>
   [...value.matchAll(/\bBearer ([\w.~+/=-]+)/g)].map(([, token]) => ({ place, name: "token", value: token! }))
+
+/** A server may repeat one cookie of several. The others hold settings, such as a time zone, which are part of the data. */
+const cookiesIn = ({ name = "", place, value }: Secret): ReadonlyArray<Secret> =>
+  (/cookie/i.test(name) ? [...value.matchAll(/([^\s;=]+)="?([^;"]+)/g)] : []).flatMap(([, cookie = "", text = ""]) =>
+    namesSecret(cookie) || looksGenerated(text) ? { place, name: "token", value: text } : []
+  )
 
 const maskPattern = /\[redacted (?:url|token|command|cwd|(?:env|headers|args|oauth)\.[^\]\s]+)\]/
 
@@ -207,4 +212,21 @@ const replaced = (text: string, secrets: ReadonlyArray<Secret>): string => {
   const places = new Map(present.map(({ place, value }) => [value, place]))
   const any = new RegExp(present.map(({ value }) => escape(value)).join("|"), "g")
   return text.replace(any, (value) => `[redacted ${places.get(value)!}]`)
+}
+
+/** Replaces the secrets in the texts and keys of a JSON value. Keys that would then be equal get a number. */
+const replacedInJson = (json: unknown, secrets: ReadonlyArray<Secret>): unknown => {
+  if (secrets.length === 0) return json
+  const replaceKeys = (object: object): object => {
+    if (Object.keys(object).every((key) => replaced(key, secrets) === key)) return object
+    const entries = new Map<string, unknown>()
+    for (const [key, value] of Object.entries(object)) {
+      const masked = replaced(key, secrets)
+      let freeKey = masked
+      for (let number = 2; entries.has(freeKey); number++) freeKey = `${masked} ${number}`
+      entries.set(freeKey, value)
+    }
+    return Object.fromEntries(entries)
+  }
+  return ExactJson.map(json, (leaf) => (typeof leaf === "string" ? replaced(leaf, secrets) : leaf), replaceKeys)
 }

@@ -124,9 +124,14 @@ const currentKeyOf = ({ keys, nextIndex }: Level): string | number => keys?.[nex
 /**
  * Replaces the leaves of a value: all its parts except arrays and plain objects. Copies only what contains a changed
  * leaf, so the result is the same object if nothing changes. The value may be nested to any depth, and a part that
- * contains itself counts as a leaf. Call `path` before `replace` returns.
+ * contains itself counts as a leaf. Call `path` before `replace` returns. `replaceObject` gets each plain object
+ * after its parts.
  */
-export const map = (value: unknown, replace: (leaf: unknown, path: () => Path) => unknown): unknown => {
+export const map = (
+  value: unknown,
+  replace: (leaf: unknown, path: () => Path) => unknown,
+  replaceObject?: (object: object) => object
+): unknown => {
   if (!isContainer(value)) return replace(value, () => [])
   const levels = [levelOf(value)]
   // The open containers, by which we detect a cycle. Made on demand, because most values are flat.
@@ -152,8 +157,10 @@ export const map = (value: unknown, replace: (leaf: unknown, path: () => Path) =
     }
     const { copy, original } = levels.pop()!
     ancestors?.delete(original)
-    if (levels.length === 0) return copy ?? original
-    storeAndAdvance(levels.at(-1)!, original, copy ?? original)
+    const mapped = copy ?? original
+    const result = replaceObject === undefined || Array.isArray(mapped) ? mapped : replaceObject(mapped)
+    if (levels.length === 0) return result
+    storeAndAdvance(levels.at(-1)!, original, result)
   }
 }
 

@@ -152,6 +152,18 @@ describe.each([
     expect(await page.getByLabel("day").inputValue()).toBe("next Tuesday")
   })
 
+  it("lets Enter add a line break only to a value that has one, however long it is", async () => {
+    const parameters = Schema.Struct({ link: Schema.String, letter: Schema.String })
+    const Mail = Tool.make("mail", { approval: "always", parameters, handler: () => Effect.void })
+    const planned = { link: `https://club.example/${"a".repeat(80)}`, letter: "Dear Ada,\nhello" }
+    await jobOf("long", Fanout.call(Mail, planned))()
+    const page = await open(await entryOf("long"))
+    await page.getByText("Change the parameters").click()
+    for (const name of ["link", "letter"]) await page.getByLabel(name).press("Enter")
+    expect(await page.getByLabel("link").inputValue()).toBe(planned.link)
+    expect((await page.getByLabel("letter").inputValue()).split("\n")).toHaveLength(3)
+  })
+
   it("changes only what was typed, and marks a wrong field until it is corrected", async () => {
     const { page, paid, runJob } = await startPayment("typed")
     await page.getByLabel("card").press("Enter")

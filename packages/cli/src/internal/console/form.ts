@@ -118,7 +118,7 @@ export const inputsOf = (question: Question, rejection: Rejection | undefined): 
     const input =
       kind === "choice"
         ? markup`<select ${attributes}>${optionsOf([...none, ...choices], shown)}</select>`
-        : markup`<textarea ${attributes} rows="${rows}" spellcheck="false">${"\n"}${shown}</textarea>`
+        : markup`<textarea ${attributes} rows="${rows}"${!shown.includes("\n") && markup` data-one-line`} spellcheck="false">${"\n"}${shown}</textarea>`
     return markup`<label><span>${labelOf(field)} <small>${hints}</small></span>${input}</label>`
   })
 }
@@ -142,6 +142,11 @@ const read = (field: Field, text: string): Result.Result<Json | undefined, strin
   if (kind === "number" && !numberPattern.test(text.trim()))
     return Result.fail(
       `${labelOf(field)} must be ${isInteger ? "a whole number such as 12" : "a number such as 12.5"}.`
+    )
+  const [, whole, group] = (kind === "number" && /^(-?[1-9]\d{0,2})\.(\d{3})$/.exec(text.trim())) || []
+  if (whole !== undefined)
+    return Result.fail(
+      `${labelOf(field)} is ambiguous: write ${whole}${group}, or ${whole}.${group}0 if the point begins the decimals.`
     )
   return Result.try({ try: () => parse(text), catch: () => `${labelOf(field)} is not valid JSON.` })
 }

@@ -179,7 +179,7 @@ addEventListener("keydown", (event) => {
   if (event.ctrlKey || event.metaKey || event.altKey) return
   if (event.key === "Escape") return document.activeElement.blur()
   // A field of one line takes a line break only with Shift. Without that, Enter would change its value unseen.
-  if (event.key === "Enter" && !event.shiftKey && !event.isComposing && event.target.matches("textarea[rows='1']")) event.preventDefault()
+  if (event.key === "Enter" && !event.shiftKey && !event.isComposing && event.target.matches("textarea[data-one-line]")) event.preventDefault()
   if (event.target.matches("input,select,textarea")) return
   if (event.key === "/") { event.preventDefault(); return app.querySelector("[type=search]")?.focus() }
   if (event.key !== "j" && event.key !== "k") return

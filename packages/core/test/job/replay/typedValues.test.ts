@@ -60,6 +60,13 @@ for (const path of Object.keys(paths))
     })
   )
 
+it.effect("a commit keeps bytes", () =>
+  Effect.gen(function* () {
+    for (const value of [Buffer.from("%PDF"), new Uint8Array([1]).buffer, { at: data.expires, pdf: Buffer.from("%") }])
+      assert.deepStrictEqual(yield* replayed(value, "a commit"), value)
+  })
+)
+
 it.effect("a result keeps URLs, options, errors and bytes", () =>
   Effect.gen(function* () {
     const value = [new URL("https://a.example/"), Option.some(new Map([[1, new Uint8Array(2)]])), Option.none()]
@@ -225,10 +232,24 @@ describe("an instance", () => {
     })
   )
 
-  it.effect("of a commit may be the result of its handler", () =>
+  it.effect("of a commit is never sent as an empty object", () =>
     Effect.gen(function* () {
+      for (const value of [new Price(5), { price: new Price(5) }]) {
+        const again = yield* replayed(value, "a commit")
+        assert.throws(() => JSON.stringify({ again }), /cannot restore .*pass it success/)
+      }
+    })
+  )
+
+  it.effect("of a commit may be the result of its handler, which then says what is lost", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const seen: Array<Price> = []
       const handler = Effect.tap(Commit.run(Effect.succeed(new Price(5))), keepIt)
-      assert.strictEqual(yield* finish(Effect.as(Fanout.run(Plan.effect(handler, marked)), "done")), "done")
+      const job = Effect.map(Fanout.run(Plan.effect(handler, marked)), (price) => seen.push(price))
+      assert.deepStrictEqual([yield* finish(job, log), yield* finish(job, log)], [1, 2])
+      for (const price of seen) assert.throws(() => price.cents, /cannot restore "cents" of a stored Price/)
+      assert.match(JSON.stringify(yield* Session.runs(log, "s")), /cannot restore .* of a stored Price/)
     })
   )
 

@@ -1,6 +1,6 @@
 /** A job that fails right after a passing failure tries again in its next run. A verdict stays until `Session.retry`. */
 import { assert, describe, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Inbox, Log, Plan, Session, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Inbox, Log, Plan, Refusal, Session, Tool } from "@toolscope/core"
 import { Effect, Exit, Fiber, Schema } from "effect"
 import { pass } from "../inbox/support.ts"
 
@@ -98,6 +98,7 @@ describe("the next run tries again after", () => {
     "a read's 503": [(shop) => shop.read("price", 503), "price"],
     "a write's 429": [(shop) => shop.write("pay", 429), "pay"],
     "a 403 that names a time": [(shop) => shop.failing({ status: 403, retryAfter: 1 }), "pay"],
+    "a refusal whose cause is a 429": [(shop) => shop.failing(new Refusal("Busy", { cause: { status: 429 } })), "pay"],
     "a 503 that new code handles under a patch": [
       (shop) => Effect.tapError(shop.read("price", 503), () => Session.patched("log")),
       "price"
@@ -163,6 +164,7 @@ describe("the next run replays", () => {
     "a 402": (shop) => shop.write("pay", 402),
     "a 402 whose client has found no Retry-After": (shop) => shop.failing({ status: 402, retryAfter: null }),
     "a 402 that mentions a timeout": (shop) => shop.failing({ status: 402, message: "3-D Secure has timed out" }),
+    "a refusal that mentions a timeout": (shop) => shop.failing(new Refusal("The offer has timed out")),
     "a step's 404": (shop) => Session.step("ask", shop.send("ask", 404), { success: Schema.String }),
     "a write that may have happened": (shop) => shop.write("pay", 504),
     "a job that has undone something": (shop) => Fanout.atomic(Effect.andThen(shop.book, shop.read("price", 503))),

@@ -53,6 +53,40 @@ describe("a write that returns a failure", () => {
     assert.strictEqual(requests, 3)
   })
 
+  const payTwice = async (value: unknown, more: object = {}) => {
+    let requests = 0
+    const send = () => (requests++, value)
+    const pay = tool({
+      name: "pay",
+      parameters: z.object({ order: z.number() }),
+      contract: contract.once(["order"], { landsWithin: 0, ...more }),
+      execute: (_, { commit }) => ("commit" in more ? commit(send) : send())
+    })
+    await using log = await openLog()
+    const payAs = (id: string) => run(call(pay, { order: 7 }), { session: { id, log } })
+    return [(await payAs("first")).status, (await payAs("second")).status, requests]
+  }
+
+  it.each([
+    [{ ok: false, error: "card_declined" }, {}],
+    [{ success: false }, gated],
+    [{ error: { code: "card_declined" }, message: "No funds" }, {}],
+    // a handler that catches every error may return this after the bank has charged
+    [{ error: "timeout" }, { failure: "nothing" }]
+  ])("such as %j is no receipt under once, and frees no order", async (value, more) =>
+    assert.deepStrictEqual(await payTwice(value, more), ["failed", "failed", 1])
+  )
+
+  it.each([{ ok: true }, { id: "ch_1", error: null }, { id: "ch_1", error: "no receipt was mailed" }, "Error: 7"])(
+    "is not seen in the receipt %j",
+    async (value) => assert.deepStrictEqual(await payTwice(value), ["succeeded", "succeeded", 1])
+  )
+
+  it("in a shape of its own stays a value without once", async () => {
+    const post = tool({ name: "post", contract: contract.request(), execute: () => ({ ok: false }) })
+    assert.deepStrictEqual(await runCall(post), { ok: false })
+  })
+
   it("after a redirect is no plain refusal", async () => {
     const execute = () => Object.defineProperty(declined(), "redirected", { value: true })
     assert.isFalse(

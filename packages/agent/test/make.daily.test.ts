@@ -198,6 +198,17 @@ for (const options of [
     })
   )
 
+it.effect.each([
+  [{ instructions: Effect.succeed("Never pay.") }, "instructions must be a string"],
+  [{ instructions: ["Never pay."] }, "instructions must be a string"],
+  [{ model: ScriptedModel.layer(["Local"]) }, "model holds only settings"]
+] as const)("Agent.run asks no model if it would ignore its instructions or its model (%#)", ([options, message]) =>
+  Effect.gen(function* () {
+    const run = Agent.run({ prompt: "Hi", tools: [], ...(options as {}) })
+    assert.include((yield* Effect.flip(Effect.provide(run, ScriptedModel.layer(["Hi"])))).message, message)
+  })
+)
+
 it.effect("run and stream refuse a safeguard after the input, but not the index of a list", () =>
   Effect.gen(function* () {
     const { did, Pay } = makeOffice()

@@ -1,14 +1,15 @@
-import { assert, it, vi } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Commit, Contract, Fanout, Tool } from "../../src/index.ts"
 
 it.each([
-  [{ seconds: 5 }, false],
-  [{ ms: 5_000 }, true]
-])("the timeout %j of a commit gets a warning: %s", async (timeout, isWarned) => {
-  using warned = vi.spyOn(console, "error").mockReturnValue()
+  [{ seconds: 5 }, /^saved$/, 1],
+  [{ ms: 5_000 }, /Commit.run: timeout: invalid duration/, 0]
+])("a commit starts only if its timeout can be read: %j", async (timeout, expected, expectedRequests) => {
+  let requests = 0
   const contract = Contract.make({ effect: "additive", commit: "marked" })
-  const handler = () => Commit.run(() => Effect.void, { timeout: timeout as never })
-  await Effect.runPromiseExit(Fanout.call(Tool.make("save", { contract, handler })))
-  assert.strictEqual(/Commit.run: timeout: invalid duration/.test(warned.mock.calls.join()), isWarned)
+  const save = Effect.sync(() => (requests++, "saved"))
+  const handler = () => Commit.run(() => save, { timeout: timeout as never })
+  assert.match(await Effect.runPromise(Fanout.call(Tool.make("save", { contract, handler }))).catch(String), expected)
+  assert.strictEqual(requests, expectedRequests)
 })

@@ -1,19 +1,18 @@
 import { assert, it } from "@effect/vitest"
 import { Fanout, Plan } from "@toolscope/core"
-import { Effect, Logger } from "effect"
+import { Effect } from "effect"
 import { ok } from "../support.ts"
 
-it.effect("a policy warns of the options that it ignores, names their place, and still runs", () => {
-  const lines: Array<string> = []
-  return Effect.gen(function* () {
-    const honest = [[ok(1)]].map(Plan.all)
-    yield* Fanout.run(Plan.quorum(1, honest, { surplus: "keep" }))
-    assert.isEmpty(lines)
-    // @ts-expect-error -- `node` does not check types
-    assert.deepStrictEqual(yield* Fanout.run(Plan.all([ok(1)], { concurrency: 2, needsApproval: true })), [1])
-    Plan.firstSuccess([ok(1)], { retry: 2 } as never)
-    assert.match(lines[0]!, /Plan.all has no option concurrency.*is an option of Fanout.run/)
-    assert.match(lines[1]!, /Plan.all has no option needsApproval.*approval is an option of a tool/)
-    assert.match(lines[2]!, /Plan.firstSuccess has no option retry.*is an option of Plan.call/)
-  }).pipe(Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])))
+it("a policy refuses the options that it would ignore, and names their place", () => {
+  // @ts-expect-error -- `node` does not check types
+  assert.throws(() => Plan.all([ok(1)], { concurrency: 2 }), /Plan.all has no option concurrency.*option of Fanout.run/)
+  assert.throws(() => Plan.quorum(1, [ok(1)], { needsApproval: true } as never), /approval is an option of a tool/)
+  assert.throws(() => Plan.firstSuccess([ok(1)], { retry: 2 } as never), /retry is an option of Plan.call/)
 })
+
+it.effect("a policy accepts its own options, unset ones, and the index of a list", () =>
+  Effect.gen(function* () {
+    const options = { surplus: "keep", concurrency: undefined, needsApproval: false } as const
+    assert.deepStrictEqual(yield* Fanout.run(Plan.quorum(1, [[ok(1)]].map(Plan.all), options)), [[1]])
+  })
+)

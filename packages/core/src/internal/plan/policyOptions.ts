@@ -1,9 +1,7 @@
 /**
- * Warns of options that a policy does not have, and says where they belong. They are not refused, so that existing code
- * that passes them keeps running.
+ * Refuses the options that a policy would ignore, and says where they belong.
  */
-import { warnOnce } from "../data/mistakes.ts"
-import { findLostSafeguard } from "../data/options/unknownOptions.ts"
+import { checkOptionNames } from "../data/options/unknownOptions.ts"
 import { callOptionNames, runOptionNames } from "./optionNames.ts"
 
 const findFunctionWithOption = (key: string): string | undefined => {
@@ -11,7 +9,7 @@ const findFunctionWithOption = (key: string): string | undefined => {
   return callOptionNames.includes(key) ? "Plan.call" : undefined
 }
 
-export const warnOfPolicyOptions = (
+export const checkPolicyOptions = (
   policyName: string,
   options: unknown,
   knownNames: ReadonlyArray<string> = []
@@ -19,12 +17,9 @@ export const warnOfPolicyOptions = (
   // A policy that is used as the callback of `Array.map` gets an index in place of its options.
   if (typeof options !== "object" || options === null) return
   for (const [key, value] of Object.entries(options)) {
-    if (value === undefined || knownNames.includes(key)) continue
-    const rightFunction = findFunctionWithOption(key)
-    const message =
-      rightFunction === undefined
-        ? findLostSafeguard(policyName, { [key]: value }, knownNames)?.message
-        : `${policyName} has no option ${key}, so it is ignored: ${key} is an option of ${rightFunction}`
-    if (message !== undefined) warnOnce(message)
+    const rightFunction = value === undefined ? undefined : findFunctionWithOption(key)
+    if (rightFunction !== undefined)
+      throw new TypeError(`${policyName} has no option ${key}: ${key} is an option of ${rightFunction}`)
   }
+  checkOptionNames(policyName, options, knownNames)
 }

@@ -4,6 +4,7 @@ import { compile } from "../../plan/compile.ts"
 import { Faults } from "../../plan/faults.ts"
 import { checkRunLimits, type RunOptions, type Limits } from "../../plan/limits.ts"
 import type { CompiledPlan, Node, Opening } from "../../plan/node.ts"
+import { checkSharedKeys } from "../../plan/sharedKeys.ts"
 import { runOptionNames } from "../../plan/optionNames.ts"
 import { type Permits, checkPermitLimits } from "../../plan/permits.ts"
 import { listNestedTools } from "../../tool/composite.ts"
@@ -123,6 +124,7 @@ export const checkNewCalls = (
   faults: Faults
 ): void => {
   checkUnenforcedFields(compiled, opening, context, faults)
+  checkSharedKeys(compiled, faults)
   // Refuse the whole plan if a call under `once` cannot claim its identity. If a model made the calls, only that call
   // is refused later, so that the model still gets the other results.
   if (conversationWatcherOf(context.watch) === undefined) checkClaims(engine, compiled, context.services, faults)

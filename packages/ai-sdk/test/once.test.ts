@@ -79,12 +79,12 @@ it("refuses a name that is no parameter, whatever the schema", async () => {
 it("a toModelOutput that cannot read the JSON of a shared result neither fails the turn nor shows the value", async () => {
   using printed = vi.spyOn(console, "error").mockReturnValue()
   await using log = await openLog(":memory:")
-  const dated = tool({
+  const linked = tool({
     inputSchema,
-    execute: () => ({ at: new Date(0), pin: "hidden" }),
-    toModelOutput: ({ output }) => ({ type: "text", value: output.at.toISOString() })
+    execute: () => ({ link: new URLSearchParams("page=1"), pin: "hidden" }),
+    toModelOutput: ({ output }) => ({ type: "text", value: output.link.get("page")! })
   })
-  const { tools } = await toolscope({ pay: dated }, { contracts: { pay: asData }, conversation: "dated", log })
+  const { tools } = await toolscope({ pay: linked }, { contracts: { pay: asData }, conversation: "linked", log })
   const { model, shown } = modelOf([said("a", "pay", { order: "7" })], [said("b", "pay", { order: "7" })])
   await generate({ model, tools, prompt: "Pay" })
   const read = JSON.stringify(shown[2]!.at(-1))

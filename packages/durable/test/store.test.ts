@@ -75,9 +75,9 @@ it.effect("a wrapper loses only the members that would bypass it", () =>
     ])
     assert.deepStrictEqual(Object.fromEntries(lostByMethod), {
       open: ["glance"],
-      read: ["glance"],
-      post: ["postAll"],
-      mail: ["packer"]
+      read: ["glance", "readVersion"],
+      post: ["readVersion", "postAll"],
+      mail: ["readVersion", "packer"]
     })
   })
 )

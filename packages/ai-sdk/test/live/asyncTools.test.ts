@@ -43,13 +43,13 @@ it("holds no later step, and refuses a write until the model has read the same o
   ])
 })
 
-it("runs the same write again once the model has read the first", async () => {
+it("runs the same command again once the model has read the first", async () => {
   let deploys = 0
   const script: Script = [[["deploy"]], [["wait"]], [["deploy"]], [["wait"]]]
   const { ended } = await start(
     script,
     { deploy: marked(() => sleep(30, ++deploys)) },
-    { contracts: { deploy: "request" } }
+    { contracts: { deploy: "command" } }
   )
   await ended
   expect(deploys).toBe(2)
@@ -70,7 +70,7 @@ it("holds no later step if only the AI SDK has the wait tool", async () => {
 it("runs one turn at a time if nobody has the wait tool", async () => {
   const log: Array<string> = []
   const deploy = marked(() => (log.push("starts"), sleep(50).then(() => log.push("ends"))))
-  const { tools } = await toolscope({ deploy }, { contracts: { deploy: "request" } })
+  const { tools } = await toolscope({ deploy }, { contracts: { deploy: "command" } })
   const call = (toolCallId: string) => tools.deploy.execute({}, { toolCallId, messages: [], context: {} })
   await Promise.allSettled([call("a"), call("b")])
   expect(log).toEqual(["starts", "ends", "starts", "ends"])

@@ -1,10 +1,12 @@
 /** One `reasonOf` tells the failures of a call apart, wherever the call is made. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, expectTypeOf, it } from "@effect/vitest"
+import type { CallError } from "@toolscope/core"
 import {
   call,
   composite,
   contract,
   openLog,
+  type Reason,
   reasonOf,
   Refusal,
   run,
@@ -78,4 +80,8 @@ it("has no reason for a success, for what a tool threw without acting, or for ot
 it("a misspelt identity is refused when the tool is made", () => {
   const make = () => makePay(hang, { contract: contract.once(["oder"]) })
   assert.throws(make, 'identity names "oder", which is no parameter')
+})
+
+it("has the tags of the core's reasons", () => {
+  expectTypeOf<Reason["_tag"]>().toEqualTypeOf<CallError.Reason["_tag"] | "InDoubt">()
 })

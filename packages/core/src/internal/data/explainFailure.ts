@@ -9,6 +9,7 @@
  * No model reads these texts, and no log stores them.
  */
 import type * as Format from "../../Format.ts"
+import type { Blame, InDoubt } from "./blame.ts"
 import { requestIdOf } from "./requestId.ts"
 
 interface Call<Self> extends Pick<Format.CallReport, "effects" | "id" | "settledAt" | "stoppedBy" | "tool"> {
@@ -20,30 +21,6 @@ interface Call<Self> extends Pick<Format.CallReport, "effects" | "id" | "settled
 export interface CallEnd {
   readonly outcome: Format.CallReport["outcome"]
   readonly reason: { readonly _tag: string; readonly hasHappened?: boolean } | undefined
-}
-
-/** The call to blame, and what to do about it. */
-export interface Blame {
-  /** The name of its tool. */
-  readonly tool: string
-  /** Its path in the plan. Inside a composite tool, that is the path of the outermost call. */
-  readonly call: string
-  /** For a programmer: names the call, and says what to do. */
-  readonly advice: string
-}
-
-/**
- * A write may have happened, although its call has failed. Find out before you repeat it.
- *
- * @since 0.13.0
- */
-export interface InDoubt {
-  readonly _tag: "InDoubt"
-  /** Whether the write is known to have happened, and only its result is lost. */
-  readonly hasHappened: boolean
-  /** The ids by which its service knows the requests. */
-  readonly requestIds: ReadonlyArray<string>
-  readonly message: string
 }
 
 export interface Explanation<C> {

@@ -1,6 +1,7 @@
 /**
  * Makes the types of a promise tool and its context fit those of the core, without naming a type of Effect.
  */
+export type { Blame, InDoubt } from "../data/blame.ts"
 export type { Found, ProbeResult } from "../data/found.ts"
 export type { ReportProgress } from "../data/reportProgress.ts"
 

@@ -1,13 +1,6 @@
 /** Tells the failures of a run apart, for code that must answer each in its own way. */
-import type * as CallError from "@toolscope/core/CallError"
-import {
-  type Blame,
-  type CallEnd,
-  deciderOf,
-  explainFailure,
-  hasQuestionExpired,
-  type InDoubt
-} from "@toolscope/core/internal/shared/reports"
+import type { Blame, InDoubt } from "@toolscope/core/internal/shared/plainTool"
+import { type CallEnd, deciderOf, explainFailure, hasQuestionExpired } from "@toolscope/core/internal/shared/reports"
 import { AtomicError } from "./atomicTypes.ts"
 import type { CallReport, Report } from "./report.ts"
 import { reportOf, RunError } from "./runError.ts"
@@ -21,8 +14,26 @@ export type Reason = Blame & { readonly message: string } & (
     | InDoubt
     | { readonly _tag: "Denied"; readonly expired: boolean; readonly why?: string }
     | { readonly _tag: "RepeatRefused"; readonly hasHappened: boolean }
-    | { readonly _tag: Exclude<CallError.Reason["_tag"], "Denied" | "RepeatRefused"> }
+    | { readonly _tag: OtherTag }
   )
+
+/** The other tags of the core's `CallError`, whose declarations need Effect. */
+type OtherTag =
+  | "TimedOut"
+  | "MalformedResult"
+  | "Threw"
+  | "Defect"
+  | "Rejected"
+  | "Interrupted"
+  | "RetryDied"
+  | "JournalRefused"
+  | "ContractViolation"
+  | "Overloaded"
+  | "WriteBlocked"
+  | "NotRepeated"
+  | "ProcessEnded"
+  | "NotReached"
+  | "InnerFailed"
 
 /** Only an error that the tool has thrown has a `cause`. */
 const endOf = ({ error, outcome }: CallReport): CallEnd => ({

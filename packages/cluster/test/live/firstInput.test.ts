@@ -52,6 +52,16 @@ describe("a request with another input", () => {
     }).pipe(onRunner(live))
   })
 
+  it.live("differs by a null, but not by a field that is undefined", () => {
+    const input = Schema.Struct({ note: Schema.optional(Schema.String), seat: Schema.optionalKey(Schema.Null) })
+    const Trip = Program.make("Trip", { input })
+    return Effect.gen(function* () {
+      yield* Trip.run("trip", {})
+      yield* Trip.run("trip", { note: undefined })
+      yield* assertRefused(Trip.run("trip", { seat: null }))
+    }).pipe(onRunner(Trip.layer(() => Effect.void)))
+  })
+
   it.live("loses or wins as a whole, if both come at once", () => {
     const { live, payers } = makeCheckout()
     return Effect.gen(function* () {

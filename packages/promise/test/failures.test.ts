@@ -77,9 +77,14 @@ describe("a write that returns a failure", () => {
     assert.deepStrictEqual(await payTwice(value, more), ["failed", "failed", 1])
   )
 
-  it.each([{ ok: true }, { id: "ch_1", error: null }, { id: "ch_1", error: "no receipt was mailed" }, "Error: 7"])(
-    "is not seen in the receipt %j",
-    async (value) => assert.deepStrictEqual(await payTwice(value), ["succeeded", "succeeded", 1])
+  it.each([
+    { ok: true },
+    { id: "ch_1", error: null },
+    { id: "ch_1", error: "no receipt was mailed" },
+    { error: [] },
+    "Error: 7"
+  ])("is not seen in the receipt %j", async (value) =>
+    assert.deepStrictEqual(await payTwice(value), ["succeeded", "succeeded", 1])
   )
 
   it("in a shape of its own stays a value without once", async () => {

@@ -16,7 +16,7 @@ const File = Tool.make("file", {
 
 const mistakes: Record<string, readonly [() => unknown, string]> = {
   "no model": [() => ask({}), "Effect.provide(layer)"],
-  "a model as model": [() => ask({ model: calling("pay") }), "the option model gives it none"],
+  "a model as model": [() => ask({ model: calling("pay") }), "model holds only settings"],
   "an approval without a log": [() => Effect.provide(ask({ tools: [Pay] }), calling("pay")), "Session.resumable(id)"],
   "an async handler": [
     () => Tool.make("pay", { contract, handler: (async () => {}) as never }),

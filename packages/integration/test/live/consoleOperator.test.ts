@@ -154,7 +154,12 @@ describe.each([
 
   it("lets Enter add a line break only to a value that has one, however long it is", async () => {
     const parameters = Schema.Struct({ link: Schema.String, letter: Schema.String })
-    const Mail = Tool.make("mail", { approval: "always", parameters, handler: () => Effect.void })
+    const Mail = Tool.make("mail", {
+      contract: Contract.request(),
+      approval: "always",
+      parameters,
+      handler: () => Effect.void
+    })
     const planned = { link: `https://club.example/${"a".repeat(80)}`, letter: "Dear Ada,\nhello" }
     await jobOf("long", Fanout.call(Mail, planned))()
     const page = await open(await entryOf("long"))

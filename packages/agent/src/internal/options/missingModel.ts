@@ -15,7 +15,6 @@ export const currentModel: Effect.Effect<typeof LanguageModel.LanguageModel.Serv
   Effect.serviceOption(LanguageModel.LanguageModel),
   Option.match({
     onSome: Effect.succeed,
-    onNone: () =>
-      Effect.die(new Error(`the agent has no LanguageModel, and the option model gives it none. ${provideModelHint}`))
+    onNone: () => Effect.die(new Error(`the agent has no LanguageModel. ${provideModelHint}`))
   })
 )

@@ -1,11 +1,6 @@
 // Runs the npm that has started this script. Must load on any Node.
 import { spawnSync } from "node:child_process"
 
-export const isSupportedNode = (version) => {
-  const [major, minor] = version.split(".").map(Number)
-  return major > 22 || (major === 22 && minor >= 19)
-}
-
 /** Tells the user which step begins. Standard output is for the commands that the user copies. */
 export const announce = (step) => console.error(`toolscope: ${step}`)
 

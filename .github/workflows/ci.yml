@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-latest
     # as root on Debian, the script installs PostgreSQL, PgBouncer and Chromium itself
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init
     timeout-minutes: 90
     steps:
@@ -32,7 +32,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       - run: npm run test:shell
       - run: npm run demo:coder

@@ -1,10 +1,9 @@
 #!/usr/bin/env node
 // Plain JavaScript for any Node: it says in one line what is wrong, before newer syntax fails obscurely.
-const [major, minor] = process.versions.node.split(".").map(Number)
-if (major < 22 || (major === 22 && minor < 19)) {
-  console.error(
-    `toolscope needs Node >= 22.19, this is ${process.versions.node}: install a newer Node, or run it with \`npx\` where the project brings one.`
-  )
+const { bun, deno, node } = process.versions
+// Bun and Deno report the version of Node that they imitate
+if (bun === undefined && deno === undefined && Number.parseInt(node, 10) < 26) {
+  console.error(`toolscope needs Node >= 26, this is ${node}: install a newer Node.`)
   process.exit(70)
 }
 const { existsSync } = await import("node:fs")

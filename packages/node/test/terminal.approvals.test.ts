@@ -29,7 +29,7 @@ it.live("an approval shows defaults and invisible characters, and changes after 
     const plan = Plan.call(Remove, { folder: "dra\u200bfts\u{e0041}", force: false })
     const ran = yield* Effect.provide(Fanout.run(plan), terminal)
     assert.deepStrictEqual(ran, { folder: "old", owner: "9007199254740993", recursive: true, force: false })
-    const shown = String(output.read())
+    const shown = String(output.read(output.readableLength))
     assert.match(shown, /parameters: \{\s+"folder": "dra\\u200bfts\\udb40\\udc41",\s+"force": false\s+\}/)
     assert.match(shown, /the tool will get: \{[^}]*"recursive": true/)
     assert.include(shown, "the changes after y are not valid JSON")
@@ -55,7 +55,7 @@ it.live("shows the lines of a text behind a bar, so that none passes for a param
     const output = new PassThrough()
     const plan = Plan.call(Remove, { folder: 'one\n"owner": "safe"\u001b[2J\n', owner: String.raw`C:\new` })
     yield* Effect.provide(Fanout.run(plan), Questions.terminal({ input: Readable.from(["y\n"]), output }))
-    const lines = String(output.read())
+    const lines = String(output.read(output.readableLength))
       .split("\n")
       .map((line) => line.trim())
     assert.deepStrictEqual(lines.slice(lines.indexOf("parameters: {") + 1, lines.indexOf("}")), [

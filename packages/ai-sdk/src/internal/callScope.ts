@@ -13,7 +13,6 @@ export interface CallScope {
 
 const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> }
 const asyncHooks = process?.getBuiltinModule?.("node:async_hooks")
-/** One for all conversations: before Node 24, every storage that was ever used slows down every promise of the process. */
 const storage: AsyncLocalStorage<ReadonlyMap<CallScope, ParentCall>> | undefined =
   asyncHooks && new asyncHooks.AsyncLocalStorage()
 

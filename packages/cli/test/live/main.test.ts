@@ -53,14 +53,14 @@ describe("toolscope.mjs", () => {
     cpSync(bin, files.path("bin/toolscope.mjs"))
     const old = files.write(
       "old.cjs",
-      "Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '20.1.0' } })"
+      "Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '24.1.0' } })"
     )
     const [tooOld, notBuilt] = await Promise.all([
       node(["--require", old, bin, "--version"]),
       node([files.path("bin/toolscope.mjs")])
     ])
     assert.strictEqual(tooOld.code, 70)
-    assert.match(tooOld.stderr, /^toolscope needs Node >= 22.19, this is 20.1.0: [^\n]+\n$/)
+    assert.match(tooOld.stderr, /^toolscope needs Node >= 26, this is 24.1.0: [^\n]+\n$/)
     assert.strictEqual(notBuilt.code, 70)
     assert.strictEqual(notBuilt.stderr, "toolscope is not built: run `npm run build`.\n")
   })

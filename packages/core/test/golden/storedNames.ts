@@ -148,7 +148,7 @@ export class StoredNames {
     }
     if (type.type === "TSTypeReference") {
       const name = nameOf(type.typeName)
-      const item = type.typeParameters?.params.at(-1)
+      const item = type.typeArguments?.params.at(-1)
       if (item === undefined) return this.resolve(name)
       if (name === "ReadonlyArray") return [{ is: "list", path, item }]
       if (name === "Record") return [{ is: "dictionary", path, item }]
@@ -197,7 +197,7 @@ const listValuesIn = (type: Syntax, path: string): ReadonlyArray<string> => {
   const listInAll = (types: ReadonlyArray<Syntax>) => types.flatMap((inner) => listValuesIn(inner, path))
   if (type.type === "TSUnionType") return listInAll(type.types)
   if (type.type === "TSTypeOperator") return listValuesIn(type.typeAnnotation, path)
-  if (type.type === "TSTypeReference") return listInAll(type.typeParameters?.params ?? [])
+  if (type.type === "TSTypeReference") return listInAll(type.typeArguments?.params ?? [])
   if (type.type === "TSTypeLiteral") return listValuesInFields(readFields(type.members), path)
   if (type.type === "TSTupleType")
     return listInAll(type.elementTypes.map((item) => (item.type === "TSNamedTupleMember" ? item.elementType : item)))

@@ -46,7 +46,6 @@ export const hasNothingUnwanted = (cwd: string, lockfile = "package-lock.json"):
     unwanted.filter((name) => names.includes(name)),
     []
   )
-  assert.isFalse(existsSync(join(cwd, "node_modules/.bin/node")))
 }
 
 /** The links in the pages of the installed packages that leave their package, or lead nowhere. */

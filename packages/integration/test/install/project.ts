@@ -78,7 +78,7 @@ export const install = async (): Promise<{ readonly folder: string; readonly pac
     const dependencies = Object.fromEntries(installs.map(([each, version]) => [each, tarballs[each] ?? version]))
     // the READMEs name the range that is accepted today
     if ("effect" in overrides) dependencies.effect = "latest"
-    const devDependencies = { "@types/json-schema": "latest", "@types/node": "24" }
+    const devDependencies = { "@types/json-schema": "latest", "@types/node": "26" }
     write(cwd, [["package.json", JSON.stringify({ dependencies, devDependencies, overrides })]])
     await succeed("npm", ["install", "--strict-peer-deps", ...quiet], cwd)
     return cwd

@@ -6,8 +6,7 @@ const common: ReadonlyArray<ParserPlugin> = [
   ["estree", { classFeatures: true }],
   "typescript",
   "decoratorAutoAccessors",
-  "deferredImportEvaluation",
-  "deprecatedImportAssert"
+  "deferredImportEvaluation"
 ]
 
 const parseWith = (code: string, plugins: Array<ParserPlugin>): TSESTree.Program => {

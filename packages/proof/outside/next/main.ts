@@ -69,7 +69,7 @@ const install = () => {
     "--no-fund",
     "next@16.5.3",
     "typescript@5.9.3",
-    "@types/node@24.19.2",
+    "@types/node@26.6.13",
     ...others,
     ...ours
   )

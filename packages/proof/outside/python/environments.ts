@@ -11,10 +11,10 @@ import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 
 const pins = {
-  installer: ["uv==0.14.0"],
+  installer: ["uv==0.14.1"],
   older: ["mcp==1.30.0", "fastmcp==2.14.7", "pydantic==2.14.4"],
   newer: ["mcp==2.4.1", "fastmcp==4.2.12", "pydantic==2.14.4"],
-  proxy: ["litellm[proxy]==1.108.36"]
+  proxy: ["litellm[proxy]==1.117.1"]
 } as const
 
 export type Environment = keyof typeof pins
@@ -47,7 +47,7 @@ const cache = join(import.meta.dirname, "../../../../.cache/python")
 
 const install = (program: string, ...args: ReadonlyArray<string>): void => {
   if (spawnSync(program, args, { stdio: "inherit" }).status !== 0)
-    throw new Error(`${program} ${args.join(" ")} failed. Install Python 3.11 or newer, or put its path into PYTHON`)
+    throw new Error(`${program} ${args.join(" ")} failed. Install Python 3.15, or put its path into PYTHON`)
 }
 
 /** Returns the path of a program in that environment, which the first call makes. */

@@ -5,7 +5,7 @@ import { Sweep } from "@toolscope/testing"
 import { Arbitrary, Cause, Effect, Exit, Fiber, Record, Scheduler, Schema } from "effect"
 import { constUndefined } from "effect/Function"
 import { TestClock } from "effect/testing"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { judge, type Version } from "./subject.ts"
 
 type Way = (version: Version, seed: number) => Promise<string | undefined>
@@ -134,7 +134,7 @@ const fastCheck: Way = async (version, seed) => {
     const played = playCase(version, { io: turn, start: () => turn, interruption: turn, victim })
     return Effect.runPromise(drive(version, played, () => (scheduler.count() > 0 ? scheduler.waitOne() : undefined)))
   })
-  return fc.defaultReportMessage(await fc.check(property, { seed, numRuns: 100, endOnFailure: true }))
+  return fc.assert(property, { seed, numRuns: 100, endOnFailure: true }).then(() => undefined, String)
 }
 
 export const ways: Readonly<Record<string, Way>> = {

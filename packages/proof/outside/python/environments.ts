@@ -14,7 +14,7 @@ const pins = {
   installer: ["uv==0.14.1"],
   older: ["mcp==1.30.0", "fastmcp==2.14.7", "pydantic==2.14.4"],
   newer: ["mcp==2.4.1", "fastmcp==4.2.12", "pydantic==2.14.4"],
-  proxy: ["litellm[proxy]==1.117.1"]
+  proxy: ["litellm[proxy]==1.116.0"]
 } as const
 
 export type Environment = keyof typeof pins

@@ -129,10 +129,10 @@ const itProp =
   }
 
 const fastCheck: Way = async (version, seed) => {
-  const property = fc.asyncProperty(fc.scheduler(), fc.nat(3), (scheduler, victim) => {
+  const property = fc.property(fc.scheduler(), fc.nat(3), (scheduler, victim) => {
     const turn = Effect.promise(() => scheduler.schedule(Promise.resolve()))
     const played = playCase(version, { io: turn, start: () => turn, interruption: turn, victim })
-    return Effect.runPromise(drive(version, played, () => (scheduler.count() > 0 ? scheduler.waitOne() : undefined)))
+    return Effect.runPromise(drive(version, played, () => (scheduler.count() > 0 ? scheduler.waitNext(1) : undefined)))
   })
   return fc.assert(property, { seed, numRuns: 100, endOnFailure: true }).then(() => undefined, String)
 }

@@ -104,8 +104,13 @@ const post = async (app: App, id: string, message: object): Promise<Answer> => {
   return { text: chunks.map(({ delta, errorText }) => delta ?? errorText ?? "").join(""), chunks }
 }
 
-export const say = (app: App, id: string, script: Script = {}): Promise<Answer> =>
-  post(app, id, { id: crypto.randomUUID(), role: "user", parts: [{ type: "text", text: JSON.stringify(script) }] })
+export const say = (
+  app: App,
+  id: string,
+  script: Script = {},
+  messageId: string = crypto.randomUUID()
+): Promise<Answer> =>
+  post(app, id, { id: messageId, role: "user", parts: [{ type: "text", text: JSON.stringify(script) }] })
 
 export const approvalIn = ({ chunks }: Answer): string => chunks.find((chunk) => "approvalId" in chunk)!["approvalId"]!
 

@@ -118,7 +118,7 @@ describe.each(Object.entries(clients))("everyRace, with %s,", (_, send) => {
 describe("everyRace finds", () => {
   it.effect.each([
     ["promises", /^slow filling/, (path: string) => writeFile(path, "new")],
-    ["callbacks", /^slow result/, (path: string) => promisify(fs.writeFile)(path, "new")]
+    ["callbacks", /^slow filling/, (path: string) => promisify(fs.writeFile)(path, "new")]
   ] as const)("a reader of the file that writeFile has emptied %#", ([, change, write]) =>
     finds(change, (isFixed, options) =>
       Sweep.everyRace(
@@ -134,6 +134,24 @@ describe("everyRace finds", () => {
             )
           }),
           invariant: (_, { reader }) => Exit.isFailure(reader) || reader.value !== ""
+        },
+        { ...own, ...options }
+      )
+    )
+  )
+
+  it.effect("a timeout that a slow readFile with a callback misses", () =>
+    finds(/^slow result/, (isFixed, options) =>
+      Sweep.everyRace(
+        {
+          setup: file,
+          actors: (path) => ({
+            reader: Effect.timeout(
+              Effect.promise(() => promisify(fs.readFile)(path)),
+              isFixed ? "1 hour" : 20
+            )
+          }),
+          invariant: allSucceed
         },
         { ...own, ...options }
       )

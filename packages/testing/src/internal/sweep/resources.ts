@@ -1,12 +1,12 @@
 /**
- * The one watcher of Node's real timers, file operations, attempts to connect and cryptographic jobs.
+ * The one watcher of Node's real timers, file operations, attempts to connect, cryptographic jobs and zlib's codecs.
  */
 import { createHook } from "node:async_hooks"
 import type { Restore } from "./watching.ts"
 
 export interface Resource {
   readonly id: number
-  readonly kind: "timer" | "fileCallback" | "filePromise" | "connection" | "crypto"
+  readonly kind: "timer" | "fileCallback" | "filePromise" | "connection" | "crypto" | "codec"
   readonly resource: object
 }
 
@@ -28,6 +28,7 @@ const kinds: { readonly [type: string]: Resource["kind"] } = {
   RANDOMPRIMEREQUEST: "crypto",
   SIGNREQUEST: "crypto",
   KEYPAIRGENREQUEST: "crypto",
+  ZLIB: "codec",
   GETADDRINFOREQWRAP: "connection",
   TCPCONNECTWRAP: "connection",
   PIPECONNECTWRAP: "connection"
@@ -44,7 +45,6 @@ export const watchResources = (onResource: OnResource): Restore => {
     listeners.get(id)?.()
     listeners.delete(id)
   }
-  // an older Node ignores trackPromises, and is slower
   const options = { init, after: end, destroy: end, trackPromises: false }
   const hook = createHook(options).enable()
   return () => void hook.disable()

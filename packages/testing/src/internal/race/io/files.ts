@@ -2,10 +2,12 @@
  * Turns each file operation into an `Exchange`, whose start and result the sweep can delay.
  * `writeFile` can also pause after it has emptied its file, so that a reader finds the file empty.
  */
-import { isString } from "effect/Predicate"
+import { isFunction, isNumber, isString } from "effect/Predicate"
+import callbackFiles from "node:fs"
 import files, { type FileHandle } from "node:fs/promises"
 import { syncBuiltinESMExports } from "node:module"
 import { basename } from "node:path"
+import { callbackify } from "node:util"
 import { intercept, type Method, type Restore } from "../../sweep/watching.ts"
 import { type Caller, callerStorage, currentCaller, mayBeDelayed } from "./caller.ts"
 import { Exchange } from "./exchange.ts"
@@ -54,6 +56,13 @@ const onWriteFile = (writeFile: Method, self: unknown, args: Array<any>): Promis
     }
   })
 
+/** Node empties and fills the file in one job, which cannot pause. So use the promised function, which can. */
+const onWriteFileWithCallback = (writeFile: Method, self: unknown, args: Array<any>): void => {
+  const caller = currentCaller()
+  const canPause = caller !== undefined && mayBeDelayed(caller) && !isNumber(args[0]) && isFunction(args.at(-1))
+  Reflect.apply(canPause ? callbackify(files.writeFile) : writeFile, self, args)
+}
+
 export const watchFiles = (): ReadonlyArray<Restore> => {
   const restores = [
     ...pathMethods.map((name) =>
@@ -62,7 +71,8 @@ export const watchFiles = (): ReadonlyArray<Restore> => {
       )
     ),
     intercept(files, "open", onOpen),
-    intercept(files, "writeFile", onWriteFile)
+    intercept(files, "writeFile", onWriteFile),
+    intercept(callbackFiles, "writeFile", onWriteFileWithCallback)
   ]
   syncBuiltinESMExports()
   return [...restores, syncBuiltinESMExports]
@@ -70,7 +80,8 @@ export const watchFiles = (): ReadonlyArray<Restore> => {
 
 /**
  * Delays the callback of one system call of `node:fs`. Libraries, Effect's `FileSystem` among them, keep their own references to those
- * functions, so only the request can be wrapped. Node sets its `oncomplete` just after creating it.
+ * functions, so only the request can be wrapped. Node sets its `oncomplete` just after creating it, or the `ondone` of a job
+ * that reads or writes a whole file.
  */
 export const watchFileCallback = (caller: Caller, request: object): void => {
   const exchange = new Exchange(caller, "file operation", "a file operation")
@@ -85,5 +96,6 @@ export const watchFileCallback = (caller: Caller, request: object): void => {
       exchange.deliverAnswer(() => process.nextTick(() => Reflect.apply(callback, request, args)))
     )
   }
-  Reflect.defineProperty(request, "oncomplete", { get: () => complete, set: (given: Method) => (callback = given) })
+  for (const key of ["oncomplete", "ondone"])
+    Reflect.defineProperty(request, key, { get: () => complete, set: (given: Method) => (callback = given) })
 }

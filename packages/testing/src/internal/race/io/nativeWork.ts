@@ -7,7 +7,7 @@ import type { ClientHttp2Stream } from "node:http2"
 import type { Transform } from "node:stream"
 import zlib from "node:zlib"
 import { intercept, subscribeToChannel, type Method, type Restore } from "../../sweep/watching.ts"
-import { currentCaller } from "./caller.ts"
+import { type Caller, currentCaller } from "./caller.ts"
 
 const codecClassPattern = /^(?:Gzip|Gunzip|Unzip|(?:De|In)flate(?:Raw)?|(?:Brotli|Zstd)(?:C|Dec)ompress)$/
 
@@ -26,6 +26,19 @@ const onChunk = (transform: Method, stream: Transform, [chunk, encoding, done]: 
     return done(...results)
   }
   return Reflect.apply(transform, stream, [chunk, encoding, onDone])
+}
+
+/**
+ * A function such as `zlib.gzip` gives its whole input to the native codec, past `_transform`. The codec keeps that input
+ * as `buffer` while it works, and the stream that owns it has the user's callback as `cb`.
+ */
+export const holdForWholeInput = ({ stage }: Caller, codec: object): void => {
+  const hasEnded = (): boolean => {
+    const ownerKey = Object.getOwnPropertySymbols(codec).find(({ description }) => description === "owner_symbol")
+    const stream: (Transform & { readonly cb?: Method }) | undefined = ownerKey && Reflect.get(codec, ownerKey)
+    return stream?.cb === undefined || stream.destroyed || Reflect.get(codec, "buffer") == null
+  }
+  stage.clockHolds.add({ kind: "system", hasEnded })
 }
 
 const onCryptoJob = (method: Method, self: unknown, args: Array<unknown>): Promise<unknown> => {

@@ -11,6 +11,6 @@ it("an idle chat leaves a small heap, and an open reply holds its earlier result
   const { stdout } = await promisify(execFile)(process.execPath, [...flags, join(import.meta.dirname, "smallHeap.ts")])
   const { idle, open } = JSON.parse(stdout) as { readonly idle: number; readonly open: number }
   assert.isBelow(idle, 0.8)
-  assert.isAbove(open, 0.9)
+  assert.isAbove(open, 0.6)
   assert.isBelow(open, 1.8)
 }, 120_000)

@@ -9,18 +9,19 @@ import { root } from "../../install/packages.ts"
 import { write } from "../../install/project.ts"
 import { newFolder } from "../../install/ways.ts"
 
-const installIn = (project: string, args: ReadonlyArray<string>, node = "24.1.0") => {
-  const env = { ...process.env, INIT_CWD: project, npm_config_user_agent: `npm/11.0.0 node/v${node} linux x64` }
-  const command = ["scripts/tarballs.mjs", ...args, "--install"]
+const installIn = (project: string, args: ReadonlyArray<string>, node = process.versions.node) => {
+  const env = { ...process.env, INIT_CWD: project }
+  const pretend = `data:text/javascript,Object.defineProperty(process.versions, "node", { value: "${node}" })`
+  const command = ["--import", pretend, "scripts/tarballs.mjs", ...args, "--install"]
   return spawnSync(process.execPath, command, { cwd: root, env, encoding: "utf8" })
 }
 
 it.each([
-  ["an old Node", ["vendor"], "20.20.2", "Install a newer one"],
-  ["no folder", [], "24.1.0", "name a folder in it"],
-  ["a folder outside the project", ["../vendor"], "24.1.0", "name a folder in it"],
-  ["Effect 3", ["vendor", "--only", "effect3"], "24.1.0", "on Effect 3, leave out --install"],
-  ["a project of pnpm", ["vendor"], "24.1.0", "your project has pnpm-lock.yaml"]
+  ["an old Node", ["vendor"], "24.21.0", "install a newer one"],
+  ["no folder", [], "26.1.0", "name a folder in it"],
+  ["a folder outside the project", ["../vendor"], "26.1.0", "name a folder in it"],
+  ["Effect 3", ["vendor", "--only", "effect3"], "26.1.0", "on Effect 3, leave out --install"],
+  ["a project of pnpm", ["vendor"], "26.1.0", "your project has pnpm-lock.yaml"]
 ])("says what to do about %s, and changes nothing", (_, args, node, advice) => {
   const project = newFolder()
   write(project, [["pnpm-lock.yaml", ""]])

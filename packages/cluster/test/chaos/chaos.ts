@@ -2,12 +2,13 @@
  * Three runners share a database, and run sessions with random plans. We kill and freeze them, cut them off from their database, restart that, and
  * let runners leave in order. In the end, every session must have ended, its reports must agree with what the outside world has seen, and the
  * database must have taken nothing from a process that was not the owner. Other sessions pay orders with `once`, and none may be paid twice.
- * The inbox must list each order that stays unpaid.
+ * An operator closes the doubts of those payments. The inbox must list each order that stays unpaid.
  */
 import * as PgClient from "@effect/sql-pg/PgClient"
 import { Session } from "@toolscope/core"
 import { PostgresLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Redacted from "effect/Redacted"
 import { SqlClient } from "effect/sql/SqlClient"
 import { fork, type ChildProcess } from "node:child_process"
@@ -20,6 +21,7 @@ import { judge } from "../../../durable/test/chaos/judge.ts"
 import { type Orders, startQueue } from "../../../durable/test/chaos/orders.ts"
 import { startVendor, type Vendor } from "../../../durable/test/chaos/vendor.ts"
 import { startPostgres } from "../../../durable/test/postgres.ts"
+import { attendInbox } from "./operator.ts"
 import { freePort, type Proxy, startProxy } from "./proxy.ts"
 import type { Answer, Order } from "./runner.ts"
 
@@ -189,6 +191,8 @@ const play = async ({ hasOnce = true, lease, onRound, rounds, seed }: Options, v
     if (error !== undefined) problems.push(`session ${id} ended with ${error}`)
   })
 
+  const operator = Effect.runFork(attendInbox(database, vendor, lease * 5))
+
   const disturb: { readonly [F in Fault]: (at: number) => Promise<void> } = {
     kill: (at) => end(at, "SIGKILL"),
     leave: (at) => end(at, "SIGTERM"),
@@ -243,6 +247,7 @@ const play = async ({ hasOnce = true, lease, onRound, rounds, seed }: Options, v
   const patience = setTimeout(lease * 10 + 60_000, "late", { ref: false })
   if ((await Promise.race([Promise.all([workers, queue.close()]), patience])) === "late")
     problems.push(`these sessions have not ended: ${places.flatMap(({ orders }) => [...orders]).join(", ")}`)
+  await Effect.runPromise(Fiber.interrupt(operator))
   for (const { child, proxy } of places) {
     child.kill("SIGKILL")
     proxy.close()

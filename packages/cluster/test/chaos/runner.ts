@@ -33,7 +33,10 @@ const run = ({ id, input }: Order): Effect.Effect<void, unknown, Runner.Runner> 
               (question) => Effect.ignore(Session.answer(log, id, question.id, 204))
             )
           ),
-          Effect.suspend(() => run({ id, input }))
+          Effect.delay(
+            Effect.suspend(() => run({ id, input })),
+            200
+          )
         )
       : Effect.fail(error)
   )

@@ -41,26 +41,19 @@ declare module "@google/adk" {
       userId: string
       id: string
       events: Array<Event>
-      state: Record<string, unknown>
     }
     readonly pluginManager: Record<
       "runBeforeToolCallback" | "runAfterToolCallback" | "runOnToolErrorCallback",
       (params: object) => Promise<Record<string, unknown> | undefined>
     > & { runOnEventCallback(params: object): Promise<Event | undefined> }
-    readonly eventQueue?: { push(event: Event): void }
     endInvocation: boolean
     clone(overrides: object): InvocationContext
   }
   export class Context {
-    constructor(options: { invocationContext: InvocationContext; functionCallId?: string })
     readonly invocationContext: InvocationContext
     readonly functionCallId?: string
-    readonly state: { set(key: string, value: unknown): void }
     readonly toolConfirmation?: { confirmed: boolean }
-    readonly actions: Record<
-      "requestedToolConfirmations" | "requestedAuthConfigs" | "stateDelta",
-      Record<string, unknown>
-    > & {
+    readonly actions: Record<"requestedToolConfirmations" | "requestedAuthConfigs", Record<string, unknown>> & {
       skipSummarization?: boolean
     }
   }

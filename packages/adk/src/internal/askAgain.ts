@@ -13,7 +13,8 @@ import {
   type InvocationContext,
   type LlmResponse
 } from "@google/adk"
-import type { Calls } from "./made.ts"
+
+type Calls = ReturnType<typeof getFunctionCalls>
 
 const confirmation = "adk_request_confirmation"
 

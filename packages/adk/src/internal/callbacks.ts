@@ -20,7 +20,7 @@ export const isPassing = (context: Context): boolean => passing.has(context)
 const run = async (
   { tool, toolArgs: args, toolContext: context }: ToolCall,
   ofPlugins: () => Promise<Response | undefined>,
-  when: "before" | "after",
+  when: "before" | "after" | "error",
   more: object
 ): Promise<Response | undefined> => {
   passing.add(context)
@@ -42,11 +42,16 @@ const run = async (
 export const beforeTool = (call: ToolCall): Promise<Response | undefined> =>
   run(call, () => call.toolContext.invocationContext.pluginManager.runBeforeToolCallback(call), "before", {})
 
+/** Returns the response with which a callback answers in place of the error. */
+export const onToolError = (call: ToolCall, error: Error): Promise<Response | undefined> => {
+  const ofPlugins = () => call.toolContext.invocationContext.pluginManager.runOnToolErrorCallback({ ...call, error })
+  return run(call, ofPlugins, "error", { error })
+}
+
 /** Returns the response as the callbacks have changed it. */
-export const afterTool = async (call: ToolCall, result: unknown): Promise<Response> => {
-  const ofPlugins = () =>
-    call.toolContext.invocationContext.pluginManager.runAfterToolCallback({ ...call, result: result as Response })
-  return (await run(call, ofPlugins, "after", { response: result })) ?? responseOf(result)
+export const afterTool = async (call: ToolCall, result: Response): Promise<Response> => {
+  const ofPlugins = () => call.toolContext.invocationContext.pluginManager.runAfterToolCallback({ ...call, result })
+  return (await run(call, ofPlugins, "after", { response: result })) ?? result
 }
 
 /** ADK needs an object. */

@@ -6,19 +6,20 @@ import { type BaseTool, FunctionTool, type InvocationContext, LlmAgent } from "@
 
 const unsupported = (missing: ReadonlyArray<string>): Error =>
   new Error(
-    `@toolscope/adk does not support this version of @google/adk, which lacks ${missing.join(", ")}. Install @google/adk 2.0.0, or a newer @toolscope/adk`
+    `@toolscope/adk does not support this version of @google/adk, which lacks ${missing.join(", ")}. Install @google/adk 2.7.0, or a newer @toolscope/adk`
   )
 
 const getters = {
   before: "canonicalBeforeToolCallbacks",
   after: "canonicalAfterToolCallbacks",
+  error: "canonicalOnToolErrorCallbacks",
   model: "canonicalModel"
 }
 
 /** The agent's own callbacks around a tool. */
 export const callbacksOf = (
   { agent }: InvocationContext,
-  when: "before" | "after"
+  when: "before" | "after" | "error"
 ): ReadonlyArray<(call: object) => unknown> => Object(agent)[getters[when]] ?? []
 
 export const hasModel = ({ agent }: InvocationContext): boolean => getters.model in Object(agent)

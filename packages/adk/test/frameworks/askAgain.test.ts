@@ -148,11 +148,12 @@ describe.each([
     const { clerk, paid, requests } = shop()
     const subAgents = [clerk("x", ["1", "2"]), clerk("y", ["3"])]
     const { allow, say, session } = await chatWith(new Parallel({ name: "both", subAgents }))
+    // ADK continues only the branch to which a decision belongs
     assert.deepStrictEqual(
       [await say(), await allow("unknown"), await allow("1"), requests],
-      [["1", "2", "3"], ["1", "2", "3"], ["2", "3"], { x: [[]], y: [[]] }]
+      [["1", "2", "3"], ["1", "2", "3"], ["2"], { x: [[]], y: [[]] }]
     )
-    assert.deepStrictEqual([await allow("3"), requests], [["2"], { x: [[]], y: [[], ["paid 3"]] }])
+    assert.deepStrictEqual([await allow("3"), requests], [[], { x: [[]], y: [[], ["paid 3"]] }])
     assert.deepStrictEqual([await allow("2"), requests["x"], paid], [[], [[], ["paid 1", "paid 2"]], ["1", "3", "2"]])
     const { events } = await session.stored()
     const places = events.flatMap((event) => ordersIn(event).map(([order]) => `${order} ${event.branch}`))

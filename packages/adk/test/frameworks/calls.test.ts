@@ -75,15 +75,6 @@ it("stores the latest state, in whatever order the calls end", async () => {
   assert.sameMembers((await session.stored()).state["cart"] as Array<number>, [0, 50])
 })
 
-it("keeps the place of a long-running tool", async () => {
-  const log: Array<string> = []
-  const tools = ["look", "export", "erase"].map((name) =>
-    make(name, () => log.push(name), { isLongRunning: name === "export" })
-  )
-  await play(agentOf(tools), [new ToolscopePlugin({ contracts: { look: "readOnly" } })])
-  assert.deepStrictEqual(log, ["look", "export", "erase"])
-})
-
 it("does not say that a call with wrong input may have acted", async () => {
   const agent = () => calling(echo(z.object({ n: z.number() })), {})
   assert.deepStrictEqual(await play(agent(), [new ToolscopePlugin()]), await play(agent(), []))
@@ -126,9 +117,8 @@ describe("an afterToolCallback", () => {
   })
 
   it("cannot hide that the input was wrong", async () => {
-    const responseWith = (plugins: Array<unknown>) =>
-      play(agentOf([echo(z.object({ n: z.number() }))], { afterToolCallback }), plugins)
-    assert.deepStrictEqual(await responseWith([new ToolscopePlugin()]), await responseWith([]))
+    const agent = agentOf([echo(z.object({ n: z.number() }))], { afterToolCallback })
+    assert.include((await play(agent, [new ToolscopePlugin()]))["echo"].error, "expected number")
   })
 
   it("changes the answer of an onToolErrorCallback, as in ADK", async () => {

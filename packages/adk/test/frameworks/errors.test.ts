@@ -11,8 +11,12 @@ class ClientError extends Error {
 const pay = async (execute: () => unknown) =>
   (await play(agentOf([make("pay", execute)]), [new ToolscopePlugin({ contracts: { pay: "irreversible" } })]))["pay"]
 
-it("ADK keeps only the message of a Refusal, which isAnswer can accept", async () => {
-  const refuse = () => Promise.reject(new Refusal("No funds"))
+it("sees a Refusal inside the error that ADK wraps around it", async () => {
+  assert.strictEqual((await pay(() => Promise.reject(new Refusal("No funds")))).error, "No funds")
+})
+
+it("lets isAnswer accept an error by its text", async () => {
+  const refuse = () => Promise.reject(new Error("No funds"))
   assert.match((await pay(refuse)).error, /No funds. The error does not say/)
   const isAnswer = (error: Error) => error.message.endsWith("No funds")
   const plugin = new ToolscopePlugin({ contracts: { pay: { effect: "destructive", isAnswer } } })

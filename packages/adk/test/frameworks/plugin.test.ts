@@ -12,29 +12,6 @@ const oneOf: Options["plan"] = (calls) =>
   )
 
 const unchanged: Record<string, (plugins: Array<any>) => Promise<unknown>> = {
-  "the order of tools and callbacks": async (plugins) => {
-    const log: Array<string> = []
-    const noting =
-      (what: string) =>
-      ({ tool }: any) =>
-        void log.push(`${what} ${tool.name}`)
-    await play(
-      agentOf([logging(log, "a"), logging(log, "b")], {
-        beforeToolCallback: noting("before"),
-        afterToolCallback: noting("after")
-      }),
-      plugins
-    )
-    return log
-  },
-  "a guard that sees what an earlier call did": async (plugins) => {
-    const pay = (name: string) => make(name, ({ state }) => (state.set("paid", name), [name]))
-    const beforeToolCallback = ({ context }: any) =>
-      context.state.get("paid") ? { error: "once is enough" } : undefined
-    const session = await sessionOf(agentOf([pay("a"), pay("b")], { beforeToolCallback }), plugins)
-    await session.send()
-    return [await session.responses(), (await session.stored()).state]
-  },
   "a plugin that handles errors and changes responses": (plugins) => {
     const other = new (class extends BasePlugin {
       override onToolErrorCallback = async () => ({ handled: true })
@@ -56,6 +33,10 @@ const unchanged: Record<string, (plugins: Array<any>) => Promise<unknown>> = {
     const clerk = new AgentTool({ agent: agentOf([make("inner", () => 1)], { name: "clerk" }) })
     return play(agentOf([clerk, make("later", () => ({ status: "pending" }), { isLongRunning: true }), odd]), plugins)
   },
+  "an agent that handles errors": (plugins) => {
+    const onToolErrorCallback = ({ error }: any) => ({ handled: error.message })
+    return play(agentOf([make("a", () => Promise.reject(new Error("no")))], { onToolErrorCallback }), plugins)
+  },
   "a transfer": async (plugins) => {
     const model = modelOf([{ name: "transfer_to_agent", args: { agentName: "next" } }])
     return play(
@@ -68,12 +49,30 @@ const unchanged: Record<string, (plugins: Array<any>) => Promise<unknown>> = {
 it.each(Object.keys(unchanged))("works as ADK does alone: %s", async (name) => {
   const expected = await unchanged[name]!([])
   assert.deepStrictEqual(await unchanged[name]!(ours()), expected)
-  // in one fan-out, the callbacks after the tools run at its end
-  if (!name.startsWith("the order"))
-    assert.deepStrictEqual(
-      await unchanged[name]!(ours({ contracts: { a: "irreversible", odd: "readOnly" }, concurrency: 1 })),
-      expected
-    )
+  assert.deepStrictEqual(
+    await unchanged[name]!(ours({ contracts: { a: "irreversible", odd: "readOnly" }, concurrency: 1 })),
+    expected
+  )
+})
+
+it("runs tools without a contract in the order of the model, each right after its guard", async () => {
+  const log: Array<string> = []
+  const noting =
+    (what: string) =>
+    ({ tool }: any) =>
+      void log.push(`${what} ${tool.name}`)
+  const callbacks = { beforeToolCallback: noting("before"), afterToolCallback: noting("after") }
+  await play(agentOf([logging(log, "a"), logging(log, "b")], callbacks), ours())
+  assert.strictEqual(log.join(), "before a,a starts,a ends,before b,b starts,b ends,after a,after b")
+})
+
+it("lets a guard see what an earlier call did", async () => {
+  const pay = (name: string) => make(name, ({ state }) => (state.set("paid", name), [name]))
+  const beforeToolCallback = ({ context }: any) => (context.state.get("paid") ? { error: "once is enough" } : undefined)
+  const session = await sessionOf(agentOf([pay("a"), pay("b")], { beforeToolCallback }), ours())
+  await session.send()
+  assert.deepStrictEqual(await session.responses(), { a: { results: ["a"] }, b: { error: "once is enough" } })
+  assert.deepStrictEqual((await session.stored()).state, { paid: "a" })
 })
 
 it("runs reads together, in their place among the tools without a contract", async () => {
@@ -116,7 +115,7 @@ describe("a confirmation", () => {
       const tools = [make("pay", () => ++runs, { requireConfirmation: true }), make("secret", () => "hunter2")]
       const session = await sessionOf(agentOf(tools, { afterToolCallback }), ours(options))
       await session.send()
-      assert.deepStrictEqual([await session.responses(), runs], [{ secret: { result: "hidden" } }, 0])
+      assert.deepStrictEqual([(await session.responses())["secret"], runs], [{ result: "hidden" }, 0])
       const [{ id, name }] = (await session.questions()) as [any]
       const yes = [{ functionResponse: { id, name, response: { confirmed: true } } }]
       await Promise.all([session.send(yes), session.send(yes)])

@@ -18,7 +18,9 @@ export const attendInbox = (database: string, vendor: Vendor, landsWithinMillis:
       if (kind !== "doubt" || tool !== "pay" || owner !== "person" || order === undefined) continue
       const isCharged = vendor.ledger.get(accountOf(order))?.some(({ op }) => op === "act") === true
       if (isCharged || Date.now() - at > landsWithinMillis)
-        yield* Effect.ignore(Inbox.close(log, id, isCharged ? "happened" : "notHappened"))
+        yield* Effect.ignore(
+          isCharged ? Inbox.close(log, id, "happened", { result: null }) : Inbox.close(log, id, "notHappened")
+        )
     }
   }).pipe(
     Effect.scoped,

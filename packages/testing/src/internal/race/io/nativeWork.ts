@@ -32,7 +32,7 @@ const onChunk = (transform: Method, stream: Transform, [chunk, encoding, done]: 
  * A function such as `zlib.gzip` gives its whole input to the native codec, past `_transform`. The codec keeps that input
  * as `buffer` while it works, and the stream that owns it has the user's callback as `cb`.
  */
-export const holdForWholeInput = ({ stage }: Caller, codec: object): void => {
+export const holdForWholeInput = ({ stage }: Caller, codec: object): undefined => {
   const hasEnded = (): boolean => {
     const ownerKey = Object.getOwnPropertySymbols(codec).find(({ description }) => description === "owner_symbol")
     const stream: (Transform & { readonly cb?: Method }) | undefined = ownerKey && Reflect.get(codec, ownerKey)

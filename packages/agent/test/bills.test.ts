@@ -94,7 +94,7 @@ for (const [how, model, inSession, underLimits] of exits)
         Effect.gen(function* () {
           const { value, warnings } = yield* inVirtualTime(spentUnderLimits(effect), model)
           assert.strictEqual(value, underLimits)
-          assert.isEmpty(warnings)
+          assert.lengthOf(warnings, how === "reports no usage" ? 1 : 0)
         })
       )
   })

@@ -13,8 +13,9 @@ const tables = [
   "code/src/internal/guest/rules.ts"
 ]
 
-/** These choose no behaviour: they migrate a schema, or refuse a format that this release cannot read. */
+/** These choose no behaviour: they migrate a schema, or mark or refuse a format that a release cannot read. */
 const formatChecks = [
+  'core/src/internal/log/format.ts: hasProperty(end?.json, "rules") && end.json.rules === 4 && hasProperty(end.json, "calls")',
   "core/src/internal/plan/document.ts: if (version !== undefined && version !== 1) {",
   "durable/src/internal/schema.ts: if (storedVersion === 0)"
 ]

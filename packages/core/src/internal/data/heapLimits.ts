@@ -19,8 +19,11 @@ export const maxParsingBytes = (): number => shareOfHeap(0.9)
 /** For a chat's message, of which its mailbox, its log and its prompt each make a copy. */
 export const maxMessageHeapBytes = (): number => Math.min(maxStringLength, shareOfHeap(0.37))
 
-/** For all messages of a chat together, which each of its replies loads. */
-export const maxChatHeapBytes = (): number => shareOfHeap(0.46)
+/**
+ * For all messages of a chat together, which each of its replies loads. Two more copies of a message must fit beside them:
+ * V8 keeps whatever is allocated during a collection, and ends the process if the heap is still too full after it.
+ */
+export const maxChatHeapBytes = (): number => shareOfHeap(0.37)
 
 /** For the result of a call in a chat. */
 export const maxResultHeapBytes = (): number => Math.min(maxStringLength, shareOfHeap(0.26))

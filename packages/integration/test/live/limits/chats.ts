@@ -87,9 +87,16 @@ const sendAgUiState = (state: string): Promise<string> => {
 export const sendTwoScans = (): Promise<ReadonlyArray<string>> =>
   Promise.all([1, 2].map(() => send(200, [...file(60), ...text("What is this?")])))
 
-/** A chat holds three scans of 30 MB. A restarted server refuses the fourth, and still answers in that chat. */
+/** Each of these scans is below the limit of a message, but one chat cannot hold both. */
+const sendTwoScansToOneChat = async (): Promise<void> => {
+  const scan = [...file(61), ...text("What is this?")]
+  assert.match(await sendToChat("two-scans", 200, scan), /Read \d+ characters/)
+  assert.match(await sendToChat("two-scans", 413, scan), /start a new chat/)
+}
+
+/** A chat holds three scans of 23 MB. A restarted server refuses the fourth, and still answers in that chat. */
 const sendFourScans = async (): Promise<string> => {
-  const scan = [...file(40), ...text("What is this?")]
+  const scan = [...file(31), ...text("What is this?")]
   for (let i = 0; i < 3; i++) assert.match(await sendToChat("scans", 200, scan), /Read \d+ characters/)
   await server.close()
   server = await startServer()
@@ -111,7 +118,7 @@ export const chatTrials: Trials = {
     () => send(413, [...file(68), ...text("What is this?")]),
     () => send(413, [...file(60), ...text("Что это?")])
   ],
-  "the sum of a chat's large messages and files": [sendFourScans],
+  "the sum of a chat's large messages and files": [() => sendTwoScansToOneChat().then(sendFourScans)],
   "an answer to a chat's question": [
     () => server.answer("chat-1", "q", "x".repeat(11e6)).then(() => "accepted", String)
   ],

@@ -12,6 +12,9 @@ const peersOf = (name) => published.find(({ folder }) => folder === `packages/${
 const oldest = (range) => semver.minVersion(range).version
 const newest = (range) => range
 
+/** No package of ours needs `langchain`, but the middleware's tests do. Later versions refuse our oldest `@langchain/core`. */
+const langchainRange = "^1.6.7"
+
 /** The other packages can be installed only beside `durable`. */
 const effectOf = (name) => peersOf(["core", "agent", "testing"].includes(name) ? name : "durable").effect
 
@@ -37,12 +40,12 @@ const passes = (pick, effect, names) => {
   const run = (cwd, command, ...args) => spawnSync(command, args, { cwd, stdio: "inherit" }).status === 0
   const peers = join(path, "packages/eval/peers")
   const modules = join(peers, "node_modules")
-  const { langchain, zod } = JSON.parse(fs.readFileSync(join(peers, "package.json"), "utf8")).dependencies
+  const { zod } = JSON.parse(fs.readFileSync(join(peers, "package.json"), "utf8")).dependencies
   const ofEffect = ["effect", ...["vitest", "sql-sqlite-node", "sql-pg"].map((name) => `@effect/${name}`)]
   const wanted = [
     ...ofEffect.map((name) => `${name}@${effect}`),
     ...names.flatMap((name) => frameworksOf(name, pick)),
-    ...(names.includes("langgraph") ? [`langchain@${pick(`^${langchain}`)}`, `zod@${zod}`] : [])
+    ...(names.includes("langgraph") ? [`langchain@${pick(langchainRange)}`, `zod@${zod}`] : [])
   ]
   fs.writeFileSync(join(peers, "package.json"), '{ "type": "module" }')
   fs.rmSync(join(peers, "package-lock.json"))

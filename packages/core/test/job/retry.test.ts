@@ -117,6 +117,10 @@ describe("the next run tries again after", () => {
       (shop) => both(shop.read("price", 503, 100), shop.write("hold", undefined, 500)),
       "hold price"
     ],
+    "an instant 503 beside a branch that answers at once": [
+      (shop) => both(shop.read("price", 503), shop.read("stock")),
+      "stock stock price"
+    ],
     "a 503 of every source": [
       (shop) => Fanout.run(Plan.firstSuccess([shop.reading("a", 503, 100), shop.reading("b", 404, 300)])),
       "a"
@@ -243,6 +247,10 @@ describe("Session.retry", () => {
     "a write beside one that has ended later": [
       (shop) => Fanout.run(Plan.all([shop.writing("pay", 403, 100), shop.writing("hold", undefined, 500)])),
       "hold pay"
+    ],
+    "two branches that were refused at once": [
+      (shop) => both(shop.write("pay", 403), shop.write("mail", 403)),
+      "mail pay"
     ],
     "a nested job": [(shop) => Session.resumable(shop.write("pay", 403), "inner"), "pay"]
   }

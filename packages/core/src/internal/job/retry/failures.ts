@@ -44,6 +44,9 @@ const firstSeqOf = ({ parts }: StoredRun): number => parts[0]?.seq ?? 0
 
 const lastSeqOf = ({ parts }: StoredRun): number => parts.at(-1)?.seq ?? 0
 
+const recordsDelivery = (tick: Tick): boolean =>
+  [tick, ...tick.parts].some(({ turn }) => turn !== undefined && turn.after.length > 0)
+
 /** Whether the plan has said that it can do without this call. */
 const isOptional = ({ call, storedRun: { run } }: StoredCall): boolean => {
   for (let node = run.compiled.nodes[call.spec.index]; node !== undefined; node = run.compiled.nodes[node.parent])
@@ -94,9 +97,16 @@ export class Failures {
     if (hasSucceeded(failure.storedRun) || isOptional(failure)) return true
     return listCallChain(failure).some(({ call, storedRun }) => {
       if (call !== failure.call && call.end?._tag === "success") return true
-      const laterRuns = this.runsOf(storedRun.caller?.call).filter((run) => firstSeqOf(run) > lastSeqOf(storedRun))
+      const laterRuns = this.runsOf(storedRun.caller?.call).filter((run) => this.mayFollowFrom(run, storedRun))
       return laterRuns.some(hasOwnResult)
     })
+  }
+
+  /** A call that fails at once ends before the branch beside it begins. That branch has seen no result, so it handles none. */
+  private mayFollowFrom(run: StoredRun, earlier: StoredRun): boolean {
+    const [endedAt, beganAt] = [lastSeqOf(earlier), firstSeqOf(run)]
+    if (beganAt <= endedAt) return false
+    return run.parts[0]?.turn === undefined || this.ticks.slice(endedAt, beganAt + 1).some(recordsDelivery)
   }
 
   private passesFailureOn(call: CallFacts): boolean {

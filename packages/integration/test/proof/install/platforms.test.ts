@@ -17,8 +17,8 @@ const fast = tool({ name: "fast", contract: readOnly, execute: () => new Promise
 const pay = tool({ name: "pay", contract: irreversible, approval: "always", parameters: { type: "object" }, execute: () => "paid" })
 const plan = all({ price: firstSuccess([call(slow), call(fast)]), payment: call(pay, {}) })
 
-const storedIn = async (file) => {
-  const log = await openLog(file)
+const storedIn = async (...file) => {
+  const log = await openLog(...file)
   const session = { id: "order", log }
   const { questions } = await run(plan, { session })
   await answer(log, "order", questions[0].id, true)
@@ -28,7 +28,7 @@ const storedIn = async (file) => {
 }
 export default async () => ({
   plain: (await run(call(fast))).value,
-  memory: await storedIn(undefined),
+  memory: await storedIn(),
   file: await storedIn(Math.random() + ".db").catch((error) => error.message.replace(/[\\d.]+db/, "FILE"))
 })`
 

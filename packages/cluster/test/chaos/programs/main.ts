@@ -1,5 +1,5 @@
 /**
- * `npm run proof chaos:programs -- --rounds 35 --lease 6000 --seed 1`. With `--only kill`, no other fault follows the first deploy.
+ * `npm run proof chaos:programs -- --rounds 35 --lease 6000 --seed 1`. With `--only kill,freeze`, no other fault follows the first deploy.
  * `--patience` is the number of milliseconds in which the jobs must finish after the last round.
  * With `--blind-probes` or `--lost-alerts`, the run must fail.
  */
@@ -19,7 +19,7 @@ const { values } = parseArgs({
     "lost-alerts": { type: "boolean", default: false }
   }
 })
-const kinds = faults.filter((fault) => fault === (values.only ?? fault))
+const kinds = faults.filter((fault) => values.only?.split(",").includes(fault) ?? true)
 if (kinds.length === 0) throw new Error(`--only needs one of ${faults.join(", ")}, got "${values.only}"`)
 const options: Options = {
   rounds: Array.from({ length: Number(values.rounds) }, (_, i) => kinds[i % kinds.length]!),
@@ -29,9 +29,10 @@ const options: Options = {
   losesAlerts: values["lost-alerts"]
 }
 using shop = await startShop(values["blind-probes"])
+const storedRows = new Map<number, ReadonlyArray<string>>()
 const { counts, problems } = await keepIfFailed(
-  { name: "programs", options, ledger: shop.ledger },
-  () => play(options, shop),
+  { name: "programs", options, ledger: { writes: shop.ledger, storedRows } },
+  () => play(options, shop, storedRows),
   ({ problems }) => problems
 )
 console.log(counts, "\nfaults of the services:", shop.faults)

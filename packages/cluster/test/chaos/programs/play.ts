@@ -121,7 +121,20 @@ const makeFaults = (
   restart: () => server.kill().then(server.start)
 })
 
-export const play = async (options: Options, shop: Shop): Promise<Result> => {
+const readStoredRows = (server: Postgres, database: string, order: number): ReadonlyArray<string> =>
+  [
+    `SELECT body FROM toolscope_ticks WHERE session = '${order}' ORDER BY seq`,
+    `SELECT session, question, body FROM toolscope_mail WHERE split_part(session, '#', 1) = '${order}'`,
+    `SELECT m.id, m.tag, m.processed, m.last_read, r.payload FROM cluster_messages m
+      LEFT JOIN cluster_replies r ON r.request_id = m.id WHERE m.entity_id = '${order}' ORDER BY m.id`
+  ].flatMap((statement) => server.query(database, statement).split("\n"))
+
+/** Adds the ticks, mail and requests of each order with a problem to `storedRows`, because the database ends with the run. */
+export const play = async (
+  options: Options,
+  shop: Shop,
+  storedRows: Map<number, ReadonlyArray<string>> = new Map()
+): Promise<Result> => {
   const { leaseMillis, losesAlerts, patienceMillis, rounds, seed } = options
   await using server = await startPostgres()
   const database = server.newDatabase()
@@ -233,5 +246,7 @@ export const play = async (options: Options, shop: Shop): Promise<Result> => {
     "with an open alert": all.filter(hasOpenAlert).length,
     writes: shop.ledger.length
   }
+  for (const facts of all)
+    if (judgeOrder(facts).length > 0) storedRows.set(facts.order, readStoredRows(server, database, facts.order))
   return { counts, problems: [...problems, ...all.flatMap(judgeOrder)] }
 }

@@ -36,7 +36,7 @@ describe.concurrent("a runner", () => {
             handler: () =>
               state.isDown
                 ? Effect.fail(new HttpError({ status: 429, headers: { "retry-after": "10" } }))
-                : Effect.sync(() => void state.payments++)
+                : Effect.sync(() => ++state.payments)
           })
           const Look = Tool.make("look", {
             contract: Contract.readOnly,

@@ -139,10 +139,10 @@ export interface Run {
 /** Opens a program. `opened` contains the first commands. */
 export const open = (
   tree: Tree,
-  { agrees = () => true, concurrency = 100, holds }: Partial<Decision.Program> = {}
+  { agrees = () => true, concurrency = 100, ...more }: Partial<Decision.Program> = {}
 ): Run & { readonly opened: ReadonlyArray<string> } => {
   const nodes = toNodes(tree)
-  const state = Decision.make({ nodes, concurrency, agrees, holds })
+  const state = Decision.make({ nodes, concurrency, agrees, ...more })
   const opened: Array<string> = []
   Decision.open(state, recorder(opened))
   return {

@@ -176,6 +176,36 @@ describe("quorum", () => {
     run.step(success(3), success(2), success(4), success(1))
     assert.deepStrictEqual(run.decided(0), ["succeeded", [1, 4]])
   })
+
+  it("with agree, keeps the first group if a later one catches up in the same instant", () => {
+    const agrees = (_: number, a: number, b: number) => a % 2 === b % 2
+    const run = open({ quorum: 2, of: ["call", "call", "call", "call"], agree: true }, { agrees })
+    run.step(success(1), success(2), success(3), success(4))
+    assert.deepStrictEqual(run.decided(0), ["succeeded", [1, 3]])
+  })
+
+  it("with agree, compares a value only with its candidate groups, and fails if that throws", () => {
+    const decide = (agrees: Decision.Program["agrees"]) => {
+      // the last call has two candidates, and the others have none
+      const listCandidateGroups = (_: number, child: number) => (child === 4 ? [2, 3] : [])
+      const run = open(
+        { quorum: 2, of: ["call", "call", "call", "call", "call"], agree: true },
+        { agrees, listCandidateGroups }
+      )
+      for (const call of [1, 2, 3, 4]) run.step(success(call))
+      return run.decided(0)
+    }
+    assert.deepStrictEqual(
+      decide(() => true),
+      ["succeeded", [2, 4]]
+    )
+    assert.deepStrictEqual(
+      decide((_, group) => group === 3),
+      ["succeeded", [3, 4]]
+    )
+    assert.strictEqual(decide(() => false)[0], undefined)
+    assert.strictEqual(decide(() => undefined)[0], "failed")
+  })
 })
 
 describe("firstSuccess", () => {

@@ -189,7 +189,7 @@ describe("the same change", () => {
 
   it.effect("does not run on a yes to a doubt that has since been closed as happened", () =>
     Effect.gen(function* () {
-      const [log, { got, tool }] = [Log.memory(), service(acting(), [lost])]
+      const [log, { got, tool }] = [Log.memory(), service(acting({ landsWithin: 0 }), [lost])]
       const chat = chatIn(log, { tools: [tool], holdRepeats: "ask" }, ScriptedModel.make([pay, pay, "Done."]))
       const [question] = suspendedBy(yield* Effect.flip(chat.post("Pay")))
       yield* Inbox.close(log, (yield* Inbox.list(log, { kinds: ["doubt"] })).items[0]!.id, "happened")

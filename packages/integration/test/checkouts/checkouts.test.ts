@@ -34,6 +34,11 @@ it.each([
   "payment,key,probe,lastCard"
 ])("every single event leaves the order whole: %s", (shop) => assertWhole(singles(shop)))
 
+it("a request gets a paid order, although the process that paid has died before its scope ended", async () => {
+  const { faults, told } = await playOnSqlite(`checkout kill:${points.checkout - 1} try`)
+  assert.deepStrictEqual([told, faults], ["ok", []])
+})
+
 it.each(programs)("the stories kill %s at each of its points", async (program) => {
   assert.strictEqual((await playOnSqlite(`${program} try`)).points, points[program])
 })

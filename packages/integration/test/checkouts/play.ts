@@ -15,6 +15,8 @@ export interface Result {
   readonly faults: ReadonlyArray<string>
   /** How many points its last request has passed. */
   readonly points: number
+  /** What the last step of the story was told, if it is a request. */
+  readonly told: unknown
 }
 
 const honest = /^(try|card|double.*|.*:decline|book:leave|refund|pause|operator|window)$/
@@ -125,11 +127,13 @@ export const play = async (text: string, logs: Logs, trip: string = "7/"): Promi
   const ledger = new Ledger(story)
   const playing = new Play({ story, ledger, trip, alerts: [] }, logs)
   try {
-    for (const step of story.steps) await playing.step(step)
+    let told: unknown
+    for (const step of story.steps) told = await playing.step(step)
     const { points } = playing
     await playing.finish()
     return {
       points,
+      told,
       faults: ledger.broken.slice(0, 1).map((rule) => [`${text}: ${rule}`, ...ledger.notes].join("\n  "))
     }
   } finally {

@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import { call, contract, openLog, retryJob, runSession, type SessionContext, tool, unwrap } from "../src/index.ts"
+import { call, contract, openLog, retryJob, run, runSession, type SessionContext, tool, unwrap } from "../src/index.ts"
 
 it.each([
   ["a read's 503", "price", 503, "done"],
@@ -16,10 +16,10 @@ it.each([
   }
   const price = tool({ name: "price", contract: contract.readOnly, execute: send("price") })
   const mail = tool({ name: "mail", contract: contract.request(), execute: send("mail") })
-  const job = async ({ run, step }: SessionContext) => {
-    unwrap(await run(call(price)))
-    await step("draft", send("draft"))
-    unwrap(await run(call(mail)))
+  const job = async (session: SessionContext) => {
+    unwrap(await session.run(call(price)))
+    await session.step("draft", send("draft"))
+    unwrap(await session.run(call(mail)))
     return "done"
   }
   const runJob = () => runSession(job, { id: "order", log, tools: [price, mail] }).catch(() => "failed")
@@ -29,6 +29,20 @@ it.each([
   if (secondEnd === "failed") await retryJob(log, "order")
   expect([await runJob(), done]).toEqual(["done", ["price", "draft", "mail"]])
   await expect(retryJob(log, "order")).rejects.toMatchObject({
-    reason: { _tag: "NotRetried", why: "it has not failed" }
+    reason: { _tag: "NotRetried", why: "it has not failed: its code has returned a result" }
   })
+})
+
+it("continues a stored plan that has failed, but no job whose code has handled that failure", async () => {
+  await using log = await openLog()
+  let isDown = true
+  const execute = async () => (isDown ? Promise.reject(Object.assign(new Error("refused"), { status: 403 })) : "sent")
+  const mail = tool({ name: "mail", contract: contract.request(), execute })
+  const runPlan = async () => (await run(call(mail), { session: { id: "plan", log } })).status
+  const runJob = () => runSession(async (job) => (await job.run(call(mail))).status, { id: "job", log, tools: [mail] })
+  expect([await runPlan(), await runJob()]).toEqual(["failed", "failed"])
+  isDown = false
+  await retryJob(log, "plan")
+  await expect(retryJob(log, "job")).rejects.toMatchObject({ reason: { _tag: "NotRetried" } })
+  expect([await runPlan(), await runJob()]).toEqual(["succeeded", "failed"])
 })

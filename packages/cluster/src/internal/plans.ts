@@ -3,6 +3,7 @@
  */
 import * as Fanout from "@toolscope/core/Fanout"
 import type * as Inbox from "@toolscope/core/Inbox"
+import { noteReportAsResult } from "@toolscope/core/internal/shared/reports"
 import * as PlanDocument from "@toolscope/core/PlanDocument"
 import * as Report from "@toolscope/core/Report"
 import type * as Tool from "@toolscope/core/Tool"
@@ -60,7 +61,7 @@ export const layer = (
           Fanout.start(plan, { ...settings, ...approval, ...approvals }),
           ({ faults }) => new Refused({ faults })
         )
-        const whole = yield* handle.report
+        const whole = yield* Effect.tap(handle.report, noteReportAsResult)
         yield* Effect.ignore(Effect.try(() => onReport?.(whole)))
         const report = Report.toJson(whole)
         yield* Metric.update(Metric.withAttributes(runs, { status: report.status }), 1)

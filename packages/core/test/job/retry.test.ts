@@ -264,13 +264,12 @@ describe("Session.retry", () => {
       assert.deepStrictEqual([yield* job, yield* job, shop.done.join(" ")], [true, true, `first ${done} last`])
     })
 
-  test("continues a job that has returned the report of its failed plan", function* (shop, log) {
-    const job = Session.run(Effect.isSuccess(shop.write("pay", 403)), { id: "job" })
+  test("refuses a job that has handled the failure of its only call", function* (shop) {
+    const job = Session.run(Effect.isSuccess(shop.write("pay", 402)), { id: "job" })
     assert.isFalse(yield* job)
     shop.isDown = false
-    yield* Session.retry(log, "job")
-    assert.deepStrictEqual(yield* toEnd(job), Exit.succeed(true))
-    assert.include(yield* refusalOf(), "it has not failed")
+    assert.include(yield* refusalOf(), "its code has returned a result")
+    assert.deepStrictEqual([yield* toEnd(job), shop.done], [Exit.succeed(false), []])
   })
 
   test("sends a write in doubt again only once its entry is closed, each time", function* (shop, log) {

@@ -37,8 +37,7 @@ export const mayWrite = ({ spec: { contract } }: CallFacts): boolean =>
 
 export const wasStopped = ({ stop }: CallFacts): boolean => stop !== undefined && stop.timeout === undefined
 
-export const hasSucceeded = ({ run }: StoredRun): boolean =>
-  Decision.decision(run.decisionState, rootNode) === "succeeded"
+const hasSucceeded = ({ run }: StoredRun): boolean => Decision.decision(run.decisionState, rootNode) === "succeeded"
 
 const firstSeqOf = ({ parts }: StoredRun): number => parts[0]?.seq ?? 0
 

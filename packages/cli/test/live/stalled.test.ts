@@ -93,3 +93,28 @@ it.live("a job that is retried says so, although its report no longer has the fa
     assert.include((yield* command("retry")).stderr, "job order cannot be retried: it has not failed")
   })
 )
+
+it.live("a job whose code has handled the failure of its last call is listed as succeeded", () =>
+  Effect.gen(function* () {
+    const file = (yield* Effect.acquireDisposable(Effect.sync(folder))).path("log.db")
+    const log = yield* SqliteLog.make(file)
+    const Charge = Tool.fromPromise("charge", {
+      contract: Contract.request(),
+      execute: () => Promise.reject({ status: 402 })
+    })
+    yield* Session.run(
+      Effect.orElseSucceed(Fanout.call(Charge), () => "declined"),
+      { id: "handled", log }
+    )
+    yield* Effect.ignore(Session.run(Fanout.call(Charge), { id: "unhandled", log }))
+    for (const [id, state] of [
+      ["handled", "succeeded"],
+      ["unhandled", "failed"]
+    ] as const) {
+      const { stdout } = yield* Effect.promise(() =>
+        inProcess(["sessions", "list", "--state", state, "--log", file, "--json"])
+      )
+      assert.deepStrictEqual(stdout.match(/(un)?handled/g)?.slice(0, 1), [id])
+    }
+  })
+)

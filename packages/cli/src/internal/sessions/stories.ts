@@ -2,7 +2,7 @@
  * Reads the stories of stored sessions. A page asks for the same ones every second, so we replay a session only if its
  * ticks or mailboxes have changed.
  */
-import { type Inbox, type Log, Session } from "@toolscope/core"
+import type { Inbox, Log } from "@toolscope/core"
 import { backgroundSessionsIn, chatOf, findChatOwner, readControlMailbox } from "@toolscope/core/internal/shared/chats"
 import { inboxMailboxOf } from "@toolscope/core/internal/shared/inbox"
 import type { Tick } from "@toolscope/core/internal/shared/runners"
@@ -13,7 +13,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { hostname } from "node:os"
 import { afterExpiries, type JobState, readJobState, statusOfJob } from "./jobWaits.ts"
-import { isAlive, stateOf, type Summary } from "./summary.ts"
+import { isAlive, type Progress, progressOf, stateOf, type Summary } from "./summary.ts"
 
 export interface Told extends SqlLog.StoredSession {
   readonly story: Story
@@ -45,8 +45,7 @@ interface Replayed {
   readonly ticks: number
   readonly sign: string
   readonly facts: Facts
-  readonly runs: ReadonlyArray<Session.StoredRun>
-  readonly status: Session.Status
+  readonly progress: Progress
   readonly job: JobState | undefined
   last?: { readonly sign: string; readonly story: Story }
 }
@@ -90,8 +89,7 @@ export class Stories {
         if (JSON.stringify([mail, rest]) === known.sign) return this.remember(id, known)
       }
       const { ticks, ...facts } = yield* readFacts(log, id)
-      const same = { ...log, read: () => Effect.succeed(ticks) }
-      const [runs, status] = [yield* Session.runs(same, id), yield* Session.status(same, id)]
+      const progress = yield* progressOf(log, id, ticks)
       const entries = facts.rows.map(({ entry }) => entry)
       const job = yield* readJobState(log, id, {
         ticks: ticks as unknown as ReadonlyArray<Tick>,
@@ -103,8 +101,7 @@ export class Stories {
         ticks: ticks.length,
         sign: JSON.stringify([mail, ticks.slice(-1)]),
         facts,
-        runs,
-        status
+        progress
       })
     })
   }
@@ -128,7 +125,7 @@ export class Stories {
       const others = yield* Effect.forEach(control.background, (id) => this.replay(id))
       // an application may mount the console in the process that runs its sessions
       const isOurs = session.pid === process.pid && session.host === hostname()
-      const state = stateOf(session, replayed.runs, replayed.status, isOurs || isAlive(session))
+      const state = stateOf(session, replayed.progress, isOurs || isAlive(session))
       const entries = [replayed, ...others].flatMap(entriesOf)
       const sign = JSON.stringify([state, entries])
       if (replayed.last?.sign !== sign)

@@ -2,8 +2,10 @@
  * The state of a stored session, derived from its log and from whether its process still runs.
  */
 import { type Log, type Report, Session } from "@toolscope/core"
+import { mayReportFailure } from "@toolscope/core/internal/shared/reports"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
+import type { Json } from "effect/Schema"
 import { hostname } from "node:os"
 import { isLeftInRead } from "./stalled.ts"
 
@@ -12,7 +14,7 @@ export interface Summary extends SqlLog.StoredSession {
    * - `running`: a process runs it.
    * - `unfinished`: its process or its job has died, or its runner has given up, so the same command continues it.
    * - `suspended`: it waits for answers.
-   * - Otherwise the status of its job or, if that has succeeded, of its last report.
+   * - Otherwise the status of its job or, if that job returns a report, of the report.
    */
   readonly state: "running" | "unfinished" | "suspended" | Report.Json["status"]
   readonly runs: ReadonlyArray<Session.StoredRun>
@@ -20,18 +22,37 @@ export interface Summary extends SqlLog.StoredSession {
   readonly stalled?: true
 }
 
+export interface Progress {
+  readonly runs: ReadonlyArray<Session.StoredRun>
+  readonly status: Session.Status
+  readonly mayReportFailure: boolean
+}
+
+export const progressOf = (
+  log: Log.Log,
+  id: string,
+  ticks: ReadonlyArray<Json>
+): Effect.Effect<Progress, Log.LogError> => {
+  const same = { ...log, read: () => Effect.succeed(ticks) }
+  return Effect.zipWith(Session.runs(same, id), Session.status(same, id), (runs, status) => ({
+    runs,
+    status,
+    mayReportFailure: mayReportFailure(ticks)
+  }))
+}
+
 export const summaryOf = (log: Log.Log, session: SqlLog.StoredSession): Effect.Effect<Summary, Log.LogError> =>
   Effect.gen(function* () {
-    const runs = yield* Session.runs(log, session.id)
-    const state = stateOf(session, runs, yield* Session.status(log, session.id))
+    const progress = yield* progressOf(log, session.id, yield* log.read(session.id))
+    const { runs } = progress
+    const state = stateOf(session, progress)
     const isStalled = state === "unfinished" && (yield* isLeftInRead(log, session.id, runs))
     return { ...session, state, runs, ...(isStalled && { stalled: true }) }
   })
 
 export const stateOf = (
   session: SqlLog.StoredSession,
-  runs: ReadonlyArray<Session.StoredRun>,
-  status: Session.Status,
+  { mayReportFailure, runs, status }: Progress,
   hasProcess: boolean = isAlive(session)
 ): Summary["state"] => {
   const states = new Set(runs.map(({ state }) => state))
@@ -40,7 +61,7 @@ export const stateOf = (
   if (states.has("unfinished") || status === "open") return hasProcess ? "running" : "unfinished"
   if (status === "died") return "unfinished"
   // the command's job succeeds even if its run fails, so use the report's status
-  return status === "succeeded" ? (runs.at(-1)?.report.status ?? status) : status
+  return status === "succeeded" && mayReportFailure ? (runs.at(-1)?.report.status ?? status) : status
 }
 
 /** Whether another process holds the session. A session still looks suspended while a process is about to continue it. */

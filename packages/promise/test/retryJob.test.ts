@@ -1,5 +1,16 @@
 import { expect, it } from "@effect/vitest"
-import { call, contract, openLog, retryJob, run, runSession, type SessionContext, tool, unwrap } from "../src/index.ts"
+import {
+  all,
+  call,
+  contract,
+  openLog,
+  retryJob,
+  run,
+  runSession,
+  type SessionContext,
+  tool,
+  unwrap
+} from "../src/index.ts"
 
 it.each([
   ["a read's 503", "price", 503, "done"],
@@ -45,4 +56,16 @@ it("continues a stored plan that has failed, but no job whose code has handled t
   await retryJob(log, "plan")
   await expect(retryJob(log, "job")).rejects.toMatchObject({ reason: { _tag: "NotRetried" } })
   expect([await runPlan(), await runJob()]).toEqual(["succeeded", "failed"])
+})
+
+it("a stored plan continues by itself after an outage, and repeats no write", async () => {
+  await using log = await openLog()
+  let [isDown, mails] = [true, 0]
+  const execute = async () => (isDown ? Promise.reject(Object.assign(new Error("away"), { status: 503 })) : 12)
+  const price = tool({ name: "price", contract: contract.readOnly, execute })
+  const mail = tool({ name: "mail", contract: contract.request(), execute: async () => ++mails })
+  const runPlan = async () => (await run(all([call(mail), call(price)]), { session: { id: "plan", log } })).status
+  expect([await runPlan(), await runPlan()]).toEqual(["failed", "failed"])
+  isDown = false
+  expect([await runPlan(), await runPlan(), mails]).toEqual(["succeeded", "succeeded", 1])
 })

@@ -166,7 +166,7 @@ export const runRemote = (
         )
       if (file !== undefined && "report" in end) yield* closeIn(journal, flags.journal!, end.report)
       const hadEnded = isContinued && past.runs.every(({ state }) => state === "ended")
-      if (hadEnded && "report" in end && !flags.json) output.error(endedBefore(id))
+      if (hadEnded && "report" in end && !flags.json) output.error(endedBefore(id, end.report))
       return resultOf(end, id, { flags, output, journal: file?.failure })
     })
     return yield* Effect.provide(send, Client.layer(flags.remote!, token))

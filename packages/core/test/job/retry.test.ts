@@ -121,6 +121,22 @@ describe("the next run tries again after", () => {
       (shop) => both(shop.read("price", 503), shop.read("stock")),
       "stock stock price"
     ],
+    "an instant 503 beside a branch that then begins a write": [
+      (shop) => both(shop.read("price", 503), shop.write("hold", undefined, 500)),
+      "hold price"
+    ],
+    "two instant 503s around a write": [
+      (shop) => both(shop.read("price", 503), shop.write("hold"), shop.read("stock", 503)),
+      "hold price stock"
+    ],
+    "an instant 503 beside a write, in a composite tool": [
+      (shop) => {
+        const tools = [shop.tool("price", Contract.readOnly, 503), shop.tool("hold", Contract.request())]
+        const handler = () => both(...tools.map((tool) => Fanout.call(tool))) as Effect.Effect<unknown, unknown>
+        return Fanout.call(Tool.composite("order", { tools, failure: Schema.Unknown, handler }))
+      },
+      "hold price"
+    ],
     "a 503 of every source": [
       (shop) => Fanout.run(Plan.firstSuccess([shop.reading("a", 503, 100), shop.reading("b", 404, 300)])),
       "a"
@@ -174,6 +190,13 @@ describe("the next run replays", () => {
     "a job that has undone something": (shop) => Fanout.atomic(Effect.andThen(shop.book, shop.read("price", 503))),
     "a 429 after which the job has written": (shop) =>
       Effect.tapError(shop.write("pay", 429), () => shop.write("sorry")),
+    "a 429 after which its branch has written, beside another write": (shop) =>
+      both(
+        Effect.tapError(shop.write("pay", 429), () => shop.write("sorry")),
+        shop.write("hold", undefined, 500)
+      ),
+    "an instant 503 after which a scope has undone the write beside it": (shop) =>
+      Fanout.atomic(both(shop.read("price", 503), shop.book)),
     "a 429 after which a nested job has written": (shop) =>
       Effect.tapError(shop.write("pay", 429), () => Session.resumable(shop.write("sorry"), "inner")),
     "a 402 beside an optional 503": (shop) =>
@@ -239,6 +262,40 @@ describe("the next run continues once a write in doubt is closed", () => {
     })
 })
 
+describe("a write that a 503 beside it has stopped", () => {
+  const jobWith = (shop: Shop, contract: Contract.Contract) => {
+    const handler = () => Effect.andThen(shop.send("pay"), shop.isDown ? Effect.never : Effect.void)
+    const Pay = Tool.make("pay", { contract, success: Schema.Void, failure: Schema.Unknown, handler })
+    return run(both(Fanout.call(Pay), shop.read("price", 503, 100)))
+  }
+
+  test("is sent again by the next run if it is keyed", function* (shop, log) {
+    const job = jobWith(shop, Contract.request({ repeat: "keyed" }))
+    assert.deepStrictEqual([yield* job, yield* job, yield* status()], [false, false, "open"])
+    shop.isDown = false
+    assert.deepStrictEqual([yield* job, yield* status()], [true, "succeeded"])
+    assert.isEmpty((yield* Inbox.list(log)).items)
+  })
+
+  test("is looked up by the next run if it has a probe", function* (shop, log) {
+    const probe = () => (shop.isDown ? Effect.fail("away") : Effect.succeed(Contract.found(undefined)))
+    const job = jobWith(shop, Contract.request({ probe }))
+    assert.deepStrictEqual([yield* job, yield* status()], [false, "open"])
+    shop.isDown = false
+    assert.deepStrictEqual([yield* job, shop.done], [true, ["pay", "price"]])
+    assert.isEmpty((yield* Inbox.list(log)).items)
+  })
+
+  test("holds its job back until it is settled if it is not", function* (shop, log) {
+    const job = jobWith(shop, Contract.request())
+    yield* job
+    shop.isDown = false
+    assert.isFalse(yield* job)
+    yield* closeFirstEntry(log, "happened")
+    assert.deepStrictEqual([yield* job, shop.done], [true, ["pay", "price"]])
+  })
+})
+
 describe("Session.retry", () => {
   const cases: Record<string, readonly [make: (shop: Shop) => Work, done: string]> = {
     "a refused write": [(shop) => shop.write("pay", 403), "pay"],
@@ -246,6 +303,10 @@ describe("Session.retry", () => {
     "a read's own error": [(shop) => shop.read("price", 404), "price"],
     "a write beside one that has ended later": [
       (shop) => Fanout.run(Plan.all([shop.writing("pay", 403, 100), shop.writing("hold", undefined, 500)])),
+      "hold pay"
+    ],
+    "a write that was refused at once, beside one that has begun since": [
+      (shop) => both(shop.write("pay", 403), shop.write("hold")),
       "hold pay"
     ],
     "two branches that were refused at once": [

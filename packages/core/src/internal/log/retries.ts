@@ -32,7 +32,7 @@ export const applyRetries = (stored: ReadonlyArray<Json>): ReadonlyArray<Json> =
   return ticks.map((tick) => {
     const retry = retries.findLast(({ retry, seq }) => retry!.from <= tick.seq && tick.seq < seq)
     // the first tick has the session's salt and rules, and is set aside only if it has no parts
-    if (retry === undefined || tick.seq === 0) return tick
+    if (retry === undefined || tick.seq === 0 || retry.retry!.keeps?.includes(tick.seq) === true) return tick
     const { keeper, seq, time, user } = tick
     const { age, waited } = retry
     return { seq, time, age, parts: [], ...omitUndefined({ keeper, user, waited }) }

@@ -39,9 +39,7 @@ const hasDelayedYes = (program: Program, { yeses }: Story): boolean =>
 
 /** The docstring of `Session.retry` names these refusals, which need a branch beside the failed call. */
 const isFairRefusal = (program: Program, end: End): boolean =>
-  end._tag === "notRetried" &&
-  count(program, "all") > 0 &&
-  /was undone|may have made a change|has begun another job/.test(end.message)
+  end._tag === "notRetried" && count(program, "all") > 0 && /was undone|has begun another job/.test(end.message)
 
 export const judge = (program: Program, mishaps: Mishaps, story: Story): Fault | undefined => {
   const { again, end, writes, writesBeforeStop } = story

@@ -5,7 +5,8 @@
  */
 import * as Decision from "../../decision/decision.ts"
 import { isPause } from "../../engine/job/state/places.ts"
-import type { Tick } from "../../log/encode.ts"
+import { placeOfKey } from "../../engine/job/state/replayOrder.ts"
+import type { ReplayPosition, Tick } from "../../log/encode.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { noParent } from "../../plan/node.ts"
 import type { Event, Note, Over } from "../../run/event.ts"
@@ -43,8 +44,8 @@ const firstSeqOf = ({ parts }: StoredRun): number => parts[0]?.seq ?? 0
 
 const lastSeqOf = ({ parts }: StoredRun): number => parts.at(-1)?.seq ?? 0
 
-const recordsDelivery = (tick: Tick): boolean =>
-  [tick, ...tick.parts].some(({ turn }) => turn !== undefined && turn.after.length > 0)
+export const positionsIn = (tick: Tick): ReadonlyArray<ReplayPosition> =>
+  [tick, ...tick.parts].flatMap(({ turn }) => turn ?? [])
 
 /** Whether the plan has said that it can do without this call. */
 const isOptional = ({ call, storedRun: { run } }: StoredCall): boolean => {
@@ -61,6 +62,8 @@ export class Failures {
   private readonly runsByCaller: ReadonlyMap<CallFacts | undefined, ReadonlyArray<StoredRun>>
   /** No retry begins before this tick, because the tick of an earlier retry may hold the only copy of a result. */
   readonly firstSeq: number
+  /** By place: the first tick which says that the owner of that run has received something of it. */
+  readonly deliveredAt = new Map<string, number>()
 
   constructor(ticks: ReadonlyArray<Tick>) {
     this.ticks = ticks
@@ -68,6 +71,9 @@ export class Failures {
     const runs = [...this.history.parts.keys()].flatMap((place) => (isPause({ place }) ? [] : this.history.at(place)))
     this.runsByCaller = Map.groupBy(runs, ({ caller }) => caller?.call)
     this.firstSeq = 1 + ticks.findLastIndex(({ retry }) => retry !== undefined)
+    for (const tick of ticks.toReversed())
+      for (const { after } of positionsIn(tick))
+        for (const key of after) this.deliveredAt.set(placeOfKey(key), tick.seq)
   }
 
   /** The runs that this call has begun, or else those of the job. */
@@ -101,11 +107,12 @@ export class Failures {
     })
   }
 
-  /** A call that fails at once ends before the branch beside it begins. That branch has seen no result, so it handles none. */
+  /** A parallel branch may begin a run before the failure is delivered. That run handles nothing. */
   private mayFollowFrom(run: StoredRun, earlier: StoredRun): boolean {
     const [endedAt, beganAt] = [lastSeqOf(earlier), firstSeqOf(run)]
     if (beganAt <= endedAt) return false
-    return run.parts[0]?.turn === undefined || this.ticks.slice(endedAt, beganAt + 1).some(recordsDelivery)
+    const deliveredAt = this.deliveredAt.get(earlier.run.opening.place) ?? Infinity
+    return run.parts[0]?.turn === undefined || deliveredAt <= beganAt
   }
 
   private passesFailureOn(call: CallFacts): boolean {

@@ -3,6 +3,8 @@
  * store again. The log then reads as after a crash during the failed call, and recovery does the rest.
  *
  * - **Forget no change.** Those ticks must have no undo, no question, no message, and no nested job or change that began in them.
+ * - **A parallel branch is no reaction.** If that would refuse the retry, the ticks of branches that knew nothing of the
+ *   failure stay (`unawareTicks.ts`).
  * - **Keep what has succeeded.** If a call ran beside the failed one and has succeeded since, its end is stored again.
  * - **Nothing happened.** Every other write that has ended there was refused, is settled in the inbox, or may be repeated.
  */
@@ -19,18 +21,25 @@ import { entryId } from "../../run/looseEnds.ts"
 import { History, type StoredCall, storedCallAt } from "../read/storedCalls.ts"
 import { replayPart } from "../recovery/recovery.ts"
 import { type Failures, isAboutQuestion, isEnd, isFailedCommit, mayWrite, wasStopped } from "./failures.ts"
+import { listUnawareTicks } from "./unawareTicks.ts"
 
 /**
  * Why a failed write may be sent again, from the strongest reason to the weakest.
  *
- * - `unchanged`: it was refused for now, or never reached its service.
+ * - `unchanged`: it was refused for now, or never reached its service. Or the failure beside it has stopped it, and its
+ *   key or its probe settles it as after a crash.
  * - `settled`: it was in doubt, and a probe or a person has found out. Recovery continues with that finding.
  * - `onRequest`: it was refused for good, or its contract allows a repetition. Only `Session.retry` sends it again.
  */
 export type Grounds = "unchanged" | "settled" | "onRequest"
 
-export interface SetAside {
+/** The ticks from `from` on are set aside, except for those in `keeps`. */
+interface Cut {
   readonly from: number
+  readonly keeps: ReadonlyArray<number>
+}
+
+export interface SetAside extends Cut {
   /** The parts for the tick of the retry. */
   readonly parts: ReadonlyArray<Part>
   /** The weakest grounds of any write in those ticks. */
@@ -60,27 +69,42 @@ interface Kept {
 }
 
 /** Fails with the reason why a retry could repeat or forget a change. */
-export const planSetAside = (context: RetryContext, failedAt: number): Result.Result<SetAside, string> =>
+export const planSetAside = (context: RetryContext, from: number): Result.Result<SetAside, string> =>
+  Result.orElse(planCut(context, { from, keeps: [] }), (why) => {
+    const keeps = listUnawareTicks(context.failures, from)
+    return keeps.length === 0 ? Result.fail(why) : planCut(context, { from, keeps })
+  })
+
+const isSetAside = ({ from, keeps }: Cut, seq: number): boolean => seq >= from && !keeps.includes(seq)
+
+/** The log up to the last tick that stays. */
+const listRemainingTicks = (ticks: ReadonlyArray<Tick>, cut: Cut): ReadonlyArray<Tick> =>
+  ticks
+    .slice(0, (cut.keeps.at(-1) ?? cut.from - 1) + 1)
+    .map((tick) => (isSetAside(cut, tick.seq) ? { ...tick, parts: [] } : tick))
+
+const planCut = (context: RetryContext, cut: Cut): Result.Result<SetAside, string> =>
   Result.gen(function* () {
     const { failures } = context
-    const lateCalls = yield* listLateCalls(failures, failedAt)
-    const from = Math.min(failedAt, ...lateCalls.map((late) => findFailedCommit(failures, late) ?? failedAt))
-    if (from < failedAt) return yield* planSetAside(context, from)
-    const earlier = new History(failures.ticks.slice(0, from))
+    const lateCalls = yield* listLateCalls(failures, cut)
+    const from = Math.min(cut.from, ...lateCalls.map((late) => findFailedCommit(failures, late) ?? cut.from))
+    if (from < cut.from) return yield* planSetAside(context, from)
+    const remaining = listRemainingTicks(failures.ticks, cut)
+    const earlier = new History(remaining)
     const writes: Array<Kept> = []
     const reads: Array<Kept> = []
     for (const late of lateCalls) {
       const before = findRunningCall(earlier, late)
-      if (mayWrite(late.call)) writes.push(yield* judgeWrite(context, late, before, from))
+      if (mayWrite(late.call)) writes.push(yield* judgeWrite(context, late, before, cut))
       else if (before !== undefined && hasAnswerToKeep(failures, late)) reads.push(keepSuccess(late, before))
     }
-    const parts = encodeKept(failures.ticks, from, [...writes, ...reads]) ?? encodeKept(failures.ticks, from, writes)
+    const parts = encodeKept(remaining, [...writes, ...reads]) ?? encodeKept(remaining, writes)
     if (parts === undefined)
       return yield* Result.fail("a write beside the failed call has ended, and others wait for it")
     const weakest = (["onRequest", "settled"] as const).find((one) => writes.some(({ grounds }) => grounds === one))
     const hasFailedWrite = writes.some(({ late: { call } }) => call.attempts > 0 && call.end?._tag !== "success")
     const sendsWrite = hasFailedWrite || failures.ticks.at(-1)?.nested?.failed !== undefined
-    return { from, parts, grounds: weakest ?? "unchanged", sendsWrite }
+    return { ...cut, parts, grounds: weakest ?? "unchanged", sendsWrite }
   })
 
 /** The tick in which a commit of the last attempt has failed, if the call has not recovered from that. */
@@ -96,13 +120,14 @@ const findFailedCommit = ({ firstSeq }: Failures, { call, storedRun }: LateCall)
 const endsSleep = (part: Part): boolean =>
   isPause({ place: part.run }) && eventsOf(part).some((event) => event.type === "ended" && event.result === "success")
 
-const listLateCalls = ({ history, ticks }: Failures, from: number): Result.Result<ReadonlyArray<LateCall>, string> => {
+const listLateCalls = ({ history, ticks }: Failures, cut: Cut): Result.Result<ReadonlyArray<LateCall>, string> => {
+  const lateTicks = ticks.filter(({ seq }) => isSetAside(cut, seq))
   const lateCalls = new Map<CallFacts, LateCall>()
-  const hasSleepEnded = ticks.slice(from).some(({ parts }) => parts.some(endsSleep))
-  for (const { end, input, nested, parts } of ticks.slice(from)) {
+  const hasSleepEnded = lateTicks.some(({ parts }) => parts.some(endsSleep))
+  for (const { end, input, nested, parts } of lateTicks) {
     if (end === "interrupted") return Result.fail("it was stopped")
     if (input?.kind === "messages") return Result.fail("it has read a message since its failure")
-    if (nested?.lastBegunAt !== undefined && nested.lastBegunAt > from)
+    if (nested?.lastBegunAt !== undefined && nested.lastBegunAt > cut.from)
       return Result.fail("it has begun another job since its failure")
     for (const part of parts.filter(({ run }) => !isPause({ place: run }))) {
       const storedRun = history.at(part.run)
@@ -158,7 +183,7 @@ const judgeWrite = (
   context: RetryContext,
   late: LateCall,
   before: CallFacts | undefined,
-  from: number
+  cut: Cut
 ): Result.Result<Kept, string> => {
   const { call, events, hasStarted } = late
   const { contract, tool } = call.spec
@@ -177,7 +202,9 @@ const judgeWrite = (
     return isForgotten ? changed : judged
   }
   if (before === undefined) return changed
-  const hasLateChildRun = context.failures.runsOf(call).some(({ parts }) => parts.some(({ seq }) => seq >= from))
+  const hasLateChildRun = context.failures
+    .runsOf(call)
+    .some(({ parts }) => parts.some(({ seq }) => isSetAside(cut, seq)))
   return hasLateChildRun ? changed : Result.succeed(keepSuccess(late, before))
 }
 
@@ -212,6 +239,10 @@ const judgeFailedWrite = (
   if (openEntry !== undefined) {
     if (actsAtStart && records?.closingOf(openEntry)?.as === "happened")
       return Result.succeed(keepNothing(late, "settled"))
+    const wasCutOff =
+      before !== undefined && before.stop === undefined && wasStopped(call) && call.stop?.reason.source !== "deadline"
+    if (wasCutOff && actsAtStart && (mayRepeat || (contract as Contract.Acting).probe !== undefined))
+      return Result.succeed(keepNothing(late, "unchanged"))
     if (mayRepeat) return Result.succeed(keepNothing(late, "onRequest"))
     return Result.fail(
       `${tool.name} may have happened. If it has not, close entry ${openEntry} of the inbox as not happened`
@@ -245,9 +276,9 @@ const judgeFailedWrite = (
  * Returns one part for each event. Returns `undefined` if one of those events would start another call, because only a
  * running job can check that call first.
  */
-const encodeKept = (ticks: ReadonlyArray<Tick>, from: number, kept: ReadonlyArray<Kept>): Array<Part> | undefined => {
-  const earlier = new History(ticks.slice(0, from))
-  const { age, time } = ticks[from - 1] ?? { age: 0, time: 0 }
+const encodeKept = (remaining: ReadonlyArray<Tick>, kept: ReadonlyArray<Kept>): Array<Part> | undefined => {
+  const earlier = new History(remaining)
+  const { age, time } = remaining.at(-1) ?? { age: 0, time: 0 }
   const parts = kept.flatMap(({ events, late }) =>
     events.map((event) => ({ run: late.storedRun.run.opening.place, events: [event], starts: [] }) as unknown as Part)
   )

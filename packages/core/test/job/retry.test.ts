@@ -1,7 +1,7 @@
 /** A job that fails right after a passing failure tries again in its next run. A verdict stays until `Session.retry`. */
 import { assert, describe, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Inbox, Log, Plan, Refusal, Session, Tool } from "@toolscope/core"
-import { Effect, Exit, Fiber, Schema } from "effect"
+import { Effect, Exit, Fiber, Latch, Schema } from "effect"
 import { pass } from "../inbox/support.ts"
 
 type Work = Effect.Effect<unknown, unknown, Log.Current>
@@ -167,6 +167,19 @@ describe("the next run tries again after", () => {
       assert.isTrue(runs.every(({ report }) => report.status === "succeeded"))
       assert.isNotEmpty(yield* Session.journal(log, "job"))
     })
+
+  test("a 503 that arrives together with the answer after which another branch writes", function* (shop) {
+    const arrival = Latch.makeUnsafe()
+    const read = (name: string, status?: number) => {
+      const handler = () => Effect.andThen(arrival.await, shop.send(name, status))
+      return Fanout.call(Tool.make(name, { contract: Contract.readOnly, failure: Schema.Unknown, handler }))
+    }
+    const job = run(both(Effect.andThen(read("stock"), shop.write("hold")), read("price", 503)))
+    yield* Effect.forkChild(Effect.delay(arrival.open, 100))
+    assert.isFalse(yield* job)
+    shop.isDown = false
+    assert.deepStrictEqual([yield* job, shop.done], [true, ["stock", "hold", "price"]])
+  })
 
   test("a crash between the failure and the end of the job", function* (shop, log) {
     const work = shop.write("pay", 429)

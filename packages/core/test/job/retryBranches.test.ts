@@ -1,7 +1,7 @@
 /** Parallel branches meet an outage. The log is slow, so a branch often begins a write before the job has received the failure. */
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, Log, Session, Tool } from "@toolscope/core"
-import { Effect, Exit, Fiber, Random, Schema } from "effect"
+import { Effect, Exit, Fiber, Latch, Random, Schema } from "effect"
 import { scaled } from "../../../../scripts/vitest/effort.ts"
 import { pass } from "../inbox/support.ts"
 
@@ -16,8 +16,11 @@ const play = Effect.fnUntraced(function* (isComposite: boolean) {
   const failing: Array<string> = []
   const tools: Array<Tool.Any> = []
   let isDown = true
+  // calls that wait for the same beat end in one tick, as responses do that arrive together
+  const beat = Latch.makeUnsafe()
+  yield* Effect.forkScoped(Effect.forever(Effect.delay(beat.release, 25)))
   const step = Effect.fnUntraced(function* (name: string, isWrite: boolean, isFailing: boolean) {
-    const millis = yield* Random.nextIntBetween(0, 40)
+    const latency = (yield* Random.nextBoolean) ? beat.await : Effect.sleep(yield* Random.nextIntBetween(0, 40))
     const answer = Effect.suspend(() =>
       isDown && isFailing ? Effect.fail({ status: 429 }) : Effect.sync(() => void (isWrite && done.push(name)))
     )
@@ -25,7 +28,7 @@ const play = Effect.fnUntraced(function* (isComposite: boolean) {
       contract: isWrite ? Contract.request() : Contract.readOnly,
       success: Schema.Void,
       failure: Schema.Unknown,
-      handler: () => Effect.uninterruptible(Effect.delay(answer, millis))
+      handler: () => Effect.uninterruptible(Effect.andThen(latency, answer))
     })
     tools.push(tool)
     if (isFailing) failing.push(name)
@@ -58,7 +61,7 @@ const play = Effect.fnUntraced(function* (isComposite: boolean) {
     yield* Inbox.close(log, id, "notHappened")
   }
   return { ends: [...during, yield* run, yield* run], done: done.toSorted(), writes }
-})
+}, Effect.scoped)
 
 for (const [where, isComposite] of [
   ["a job", false],

@@ -1,7 +1,7 @@
 /** Reads the retries of a job from its ticks. `job/retry/` decides when one is stored. */
 import type { Json } from "effect/Schema"
 import { omitUndefined } from "../data/json/json.ts"
-import type { Tick } from "./encode.ts"
+import type { KeptTick, Part, Tick } from "./encode.ts"
 import { asTicks } from "./ticks.ts"
 
 /** Whether the job's next run begins with a retry. */
@@ -23,6 +23,8 @@ export const listRetries = (ticks: ReadonlyArray<Json>): ReadonlyArray<StoredRet
       : { at: time, ...omitUndefined({ tool: retry.tool }), isAutomatic: retry.isAutomatic === true }
   )
 
+export const isKept = ({ run }: Part, { without = [] }: KeptTick): boolean => !without.includes(run)
+
 /** Empties the ticks that a retry has set aside. Every log applies this to what it has read, and the stored rows never change. */
 export const applyRetries = (stored: ReadonlyArray<Json>): ReadonlyArray<Json> => {
   const ticks = asTicks(stored)
@@ -32,7 +34,9 @@ export const applyRetries = (stored: ReadonlyArray<Json>): ReadonlyArray<Json> =
   return ticks.map((tick) => {
     const retry = retries.findLast(({ retry, seq }) => retry!.from <= tick.seq && tick.seq < seq)
     // the first tick has the session's salt and rules, and is set aside only if it has no parts
-    if (retry === undefined || tick.seq === 0 || retry.retry!.keeps?.includes(tick.seq) === true) return tick
+    if (retry === undefined || tick.seq === 0) return tick
+    const kept = retry.retry!.keeps?.find(({ seq }) => seq === tick.seq)
+    if (kept !== undefined) return { ...tick, parts: tick.parts.filter((part) => isKept(part, kept)) }
     const { keeper, seq, time, user } = tick
     const { age, waited } = retry
     return { seq, time, age, parts: [], ...omitUndefined({ keeper, user, waited }) }

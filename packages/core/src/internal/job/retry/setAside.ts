@@ -12,9 +12,10 @@ import * as Result from "effect/Result"
 import * as Contract from "../../../Contract.ts"
 import * as ContractRules from "../../data/contractRules.ts"
 import { isPause } from "../../engine/job/state/places.ts"
-import type { Part, Tick } from "../../log/encode.ts"
+import type { KeptTick, Part, Tick } from "../../log/encode.ts"
 import type { InboxRecords } from "../../log/inbox/records.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
+import { isKept } from "../../log/retries.ts"
 import type { EffectFact, Event, Note } from "../../run/event.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { entryId } from "../../run/looseEnds.ts"
@@ -36,7 +37,7 @@ export type Grounds = "unchanged" | "settled" | "onRequest"
 /** The ticks from `from` on are set aside, except for those in `keeps`. */
 interface Cut {
   readonly from: number
-  readonly keeps: ReadonlyArray<number>
+  readonly keeps: ReadonlyArray<KeptTick>
 }
 
 export interface SetAside extends Cut {
@@ -75,13 +76,15 @@ export const planSetAside = (context: RetryContext, from: number): Result.Result
     return keeps.length === 0 ? Result.fail(why) : planCut(context, { from, keeps })
   })
 
-const isSetAside = ({ from, keeps }: Cut, seq: number): boolean => seq >= from && !keeps.includes(seq)
+/** Whether this part of the tick `seq` is set aside. */
+const isSetAside = ({ from, keeps }: Cut, seq: number, part: Part): boolean =>
+  seq >= from && !keeps.some((kept) => kept.seq === seq && isKept(part, kept))
 
 /** The log up to the last tick that stays. */
 const listRemainingTicks = (ticks: ReadonlyArray<Tick>, cut: Cut): ReadonlyArray<Tick> =>
   ticks
-    .slice(0, (cut.keeps.at(-1) ?? cut.from - 1) + 1)
-    .map((tick) => (isSetAside(cut, tick.seq) ? { ...tick, parts: [] } : tick))
+    .slice(0, (cut.keeps.at(-1)?.seq ?? cut.from - 1) + 1)
+    .map((tick) => ({ ...tick, parts: tick.parts.filter((part) => !isSetAside(cut, tick.seq, part)) }))
 
 const planCut = (context: RetryContext, cut: Cut): Result.Result<SetAside, string> =>
   Result.gen(function* () {
@@ -121,7 +124,9 @@ const endsSleep = (part: Part): boolean =>
   isPause({ place: part.run }) && eventsOf(part).some((event) => event.type === "ended" && event.result === "success")
 
 const listLateCalls = ({ history, ticks }: Failures, cut: Cut): Result.Result<ReadonlyArray<LateCall>, string> => {
-  const lateTicks = ticks.filter(({ seq }) => isSetAside(cut, seq))
+  const lateTicks = ticks
+    .slice(cut.from)
+    .map((tick) => ({ ...tick, parts: tick.parts.filter((part) => isSetAside(cut, tick.seq, part)) }))
   const lateCalls = new Map<CallFacts, LateCall>()
   const hasSleepEnded = lateTicks.some(({ parts }) => parts.some(endsSleep))
   for (const { end, input, nested, parts } of lateTicks) {
@@ -204,7 +209,7 @@ const judgeWrite = (
   if (before === undefined) return changed
   const hasLateChildRun = context.failures
     .runsOf(call)
-    .some(({ parts }) => parts.some(({ seq }) => isSetAside(cut, seq)))
+    .some(({ parts }) => parts.some((part) => isSetAside(cut, part.seq, part)))
   return hasLateChildRun ? changed : Result.succeed(keepSuccess(late, before))
 }
 

@@ -10,7 +10,7 @@
  */
 import { isPause } from "../../engine/job/state/places.ts"
 import { isSessionWaitEndKey, placeOfKey } from "../../engine/job/state/replayOrder.ts"
-import type { Part, Tick } from "../../log/encode.ts"
+import type { KeptTick, Part, Tick } from "../../log/encode.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { isAtOrInside } from "../../plan/node.ts"
 import type { Event, Note } from "../../run/event.ts"
@@ -28,31 +28,35 @@ const concernsWholeJob = (tick: Tick): boolean =>
   positionsIn(tick).some(({ after }) => after.some(isSessionWaitEndKey)) ||
   tick.parts.some((part) => eventsOf(part).some(({ type }) => type === "deadline"))
 
-/** Returns their sequence numbers. `from` is the tick of the failure. */
-export const listUnawareTicks = ({ history, deliveredAt, ticks }: Failures, from: number): ReadonlyArray<number> => {
-  const unaware: Array<number> = []
+/** `from` is the tick of the failure. */
+export const listUnawareTicks = ({ history, deliveredAt, ticks }: Failures, from: number): ReadonlyArray<KeptTick> => {
+  const unaware: Array<KeptTick> = []
   if (ticks[from]?.parts.some(hasFailure) !== true) return unaware
   const affectedRuns = new Set<string>()
   const isInsideAffected = (place: string): boolean => [...affectedRuns].some((run) => isAtOrInside(place, run))
   const isAffected = (part: Part): boolean =>
     hasFailure(part) || isInsideAffected(part.run) || [...affectedRuns].some((run) => isAtOrInside(run, part.run))
   for (const tick of ticks.slice(from)) {
-    const isLate = ({ run }: Part): boolean => !isPause({ place: run }) && (deliveredAt.get(run) ?? Infinity) < tick.seq
-    if (concernsWholeJob(tick) || tick.parts.some(isLate)) break
+    const { parts, seq } = tick
+    const isLate = ({ run }: Part): boolean => !isPause({ place: run }) && (deliveredAt.get(run) ?? Infinity) < seq
+    if (concernsWholeJob(tick) || parts.some(isLate)) break
     const positions = positionsIn(tick)
     const received = positions.flatMap(({ after }) => after.map(placeOfKey)).filter((run) => affectedRuns.has(run))
-    if (received.length === 0 && !tick.parts.some(isAffected) && !positions.some(({ of }) => isInsideAffected(of))) {
-      if (tick.parts.length + positions.length > 0) unaware.push(tick.seq)
-      continue
-    }
-    for (const { run } of tick.parts) affectedRuns.add(run)
     // an opening holds a part of its owner's order, so the rest of that order cannot stay without it
-    const opened = tick.parts.flatMap(({ opened, run }) => (opened === undefined ? [] : run))
+    const opened = parts.flatMap((part) => (part.opened !== undefined && isAffected(part) ? part.run : []))
     for (const run of [...received, ...opened]) {
       const { caller } = history.at(run)
       if (caller === undefined) return unaware
       affectedRuns.add(caller.storedRun.run.opening.place)
     }
+    // within one tick, a failure spreads to the runs around it, and from those to the runs inside them
+    for (let count = -1; count < affectedRuns.size;) {
+      count = affectedRuns.size
+      for (const { run } of parts.filter(isAffected)) affectedRuns.add(run)
+    }
+    const without = parts.flatMap(({ run }) => (affectedRuns.has(run) ? run : []))
+    const keepsOrder = tick.turn !== undefined && !isInsideAffected(tick.turn.of)
+    if (keepsOrder || without.length < parts.length) unaware.push({ seq, ...(without.length > 0 && { without }) })
   }
   return unaware
 }

@@ -22,7 +22,7 @@ const play = Effect.fnUntraced(function* (isComposite: boolean) {
   const step = Effect.fnUntraced(function* (name: string, isWrite: boolean, isFailing: boolean) {
     const latency = (yield* Random.nextBoolean) ? beat.await : Effect.sleep(yield* Random.nextIntBetween(0, 40))
     const answer = Effect.suspend(() =>
-      isDown && isFailing ? Effect.fail({ status: 429 }) : Effect.sync(() => void (isWrite && done.push(name)))
+      isDown && isFailing ? Effect.fail({ status: 429 }) : Effect.asVoid(Effect.sync(() => isWrite && done.push(name)))
     )
     const tool = Tool.make(name, {
       contract: isWrite ? Contract.request() : Contract.readOnly,

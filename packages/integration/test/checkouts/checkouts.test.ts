@@ -14,12 +14,12 @@ describe("an operator obeys the inbox", () => {
     ["the room goes if that payment is declined", "checkout,worker pay:503 operator pay:decline"],
     ["a request between the closing and the removal books again", "checkout pay:503 operator window"],
     ["a paid order says so after a probe and a person have each found a try", "checkout,key,probe pay:503 pay:lost"],
-    ["a room with once is never listed as doubled", "checkout,key,probe,hasty pay:503 try"],
-    ["the worker hands a late charge to a person", "checkout,probe,hasty,worker pay:late"],
+    ["a room with once is never listed as doubled", "checkout,key,probe,hasty,instant pay:503 try"],
+    ["a second probe finds a charge that was in flight", "checkout,probe,hasty,worker pay:late"],
     ["also if the payment lacks once", "withoutOnce,probe,hasty,worker pay:late"],
-    ["the next request hands a late charge to a person", "checkout,probe,hasty pay:late try"],
-    ["a room whose undo has failed stays for a late charge", "checkout,probe,hasty pay:late+undo:403"],
-    ["so does the room of the next request", "checkout,probe,hasty,newestFirst pay:late undo:403"]
+    ["the next request hands a late charge to a person", "checkout,probe,hasty,instant pay:late pause try"],
+    ["a room whose undo has failed stays for a late charge", "checkout,probe,hasty,instant pay:late+undo:403"],
+    ["so does the room of the next request", "checkout,probe,hasty,instant,newestFirst pay:late pause undo:403"]
   ])("%s", (_, story) => assertWhole([story]))
 
   it("a closing and a payment that race never both succeed", () => assertWhole(races("checkout")))

@@ -33,6 +33,7 @@ const makeTools = ({ ledger, story: { has, program } }: World, remote: Remote) =
     return isFound
   }
   const key = has("key") && ({ repeat: "keyed" } as const)
+  const instant = has("instant") && { landsWithin: 0 }
   const Book = Tool.fromPromise("book", {
     parameters: Schema.Struct({ trip: Trip }),
     contract: Contract.once(["trip"]),
@@ -43,9 +44,10 @@ const makeTools = ({ ledger, story: { has, program } }: World, remote: Remote) =
     parameters: Schema.Struct({ trip: Trip, card: Schema.Number }),
     contract:
       program === "withoutOnce"
-        ? Contract.make({ effect: "destructive", ...key })
+        ? Contract.make({ effect: "destructive", ...key, ...instant })
         : Contract.once(["trip"], {
             ...key,
+            ...instant,
             ...(has("probe") && { probeSeesAll: true })
           }),
     execute: (_, { requestId }) => remote(() => ledger.write("pay", requestId)),

@@ -9,7 +9,7 @@ export type Program = (typeof programs)[number]
 
 export interface Story {
   readonly program: Program
-  readonly has: (trait: "key" | "probe" | "hasty" | "worker" | "newestFirst" | "lastCard") => boolean
+  readonly has: (trait: "key" | "probe" | "hasty" | "instant" | "worker" | "newestFirst" | "lastCard") => boolean
   readonly steps: ReadonlyArray<ReadonlyArray<string>>
 }
 

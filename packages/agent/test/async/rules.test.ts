@@ -9,12 +9,15 @@ import { call, helper, mailTo, planOf, stop, wait, World } from "./world.ts"
 
 const essential = (name: string) => call(name, name, { toolscope_policy: "essential" })
 
+/** Another rule already blocks an equal repeat of a finished write. */
+const reworded = (id: string) => mailTo(id, "ada", "The parcel will come next Monday.")
+
 describe("a write with an unread result", () => {
   it("holds its duplicate: in other words, in a plan, and in a sub-agent", async () => {
     const w = new World()
     const Mail = w.mail(60)
     const inPlan = planOf({ all: [{ id: "m", call: "mail", params: mailTo("").params }] })
-    const again = mailTo("again", "ada", "The parcel will come next Monday.")
+    const again = reworded("again")
     await w.run([Mail, helper([Mail], 0, [mailTo("inner")])], [[mailTo("first")], [again], [inPlan], [call("helper")]])
     assert.deepStrictEqual(w.ledger, ["mail"])
     assert.include(w.told("again"), "is still running")
@@ -22,14 +25,14 @@ describe("a write with an unread result", () => {
 
   it("holds it even if it has ended while the model was writing", async () => {
     const w = new World()
-    await w.run([w.mail(2.5)], [[mailTo("first")], [mailTo("again")]])
+    await w.run([w.mail(2.5)], [[mailTo("first")], [reworded("again")]])
     assert.deepStrictEqual(w.ledger, ["mail"])
   })
 
   it.each([1, 60])("holds a running sub-agent's duplicate of its caller's later write of %i s", async (seconds) => {
     const w = new World()
     const Mail = w.mail(seconds)
-    await w.run([Mail, helper([Mail], 20, [mailTo("inner")])], [[call("helper")], [mailTo("own")]])
+    await w.run([Mail, helper([Mail], 20, [reworded("inner")])], [[call("helper")], [mailTo("own")]])
     assert.deepStrictEqual([w.ledger, w.told("own")], [["mail"], '"sent"'])
   })
 

@@ -125,10 +125,11 @@ const checkOwnerLaws = ({
   const isResumed = events.some(
     ({ time, type }) => type === "fanout.resumed" && endedAt !== undefined && time >= endedAt
   )
+  // an undo may first wait as long as `undo` for its write in flight
   const hasReturnedLate =
     endedAt !== undefined &&
     returnedAt !== undefined &&
-    returnedAt > endedAt + drain + (hasUndos ? undo : 0) + roundingMillis
+    returnedAt > endedAt + drain + (hasUndos ? 2 * undo : 0) + roundingMillis
   if (hasReturnedLate && !isResumed) {
     addViolation(
       "S2",

@@ -15,7 +15,7 @@ export interface Result {
   readonly faults: ReadonlyArray<string>
   /** How many points its last request has passed. */
   readonly points: number
-  /** What the last step of the story was told, if it is a request. */
+  /** The answer to the last step of the story, if that step is a request. */
   readonly told: unknown
 }
 

@@ -23,6 +23,7 @@ export const listRetries = (ticks: ReadonlyArray<Json>): ReadonlyArray<StoredRet
       : { at: time, ...omitUndefined({ tool: retry.tool }), isAutomatic: retry.isAutomatic === true }
   )
 
+/** Whether this part of a kept tick stays too. */
 export const isKept = ({ run }: Part, { without = [] }: KeptTick): boolean => !without.includes(run)
 
 /** Empties the ticks that a retry has set aside. Every log applies this to what it has read, and the stored rows never change. */
@@ -35,8 +36,8 @@ export const applyRetries = (stored: ReadonlyArray<Json>): ReadonlyArray<Json> =
     const retry = retries.findLast(({ retry, seq }) => retry!.from <= tick.seq && tick.seq < seq)
     // the first tick has the session's salt and rules, and is set aside only if it has no parts
     if (retry === undefined || tick.seq === 0) return tick
-    const kept = retry.retry!.keeps?.find(({ seq }) => seq === tick.seq)
-    if (kept !== undefined) return { ...tick, parts: tick.parts.filter((part) => isKept(part, kept)) }
+    const keptTick = retry.retry!.keeps?.find(({ seq }) => seq === tick.seq)
+    if (keptTick !== undefined) return { ...tick, parts: tick.parts.filter((part) => isKept(part, keptTick)) }
     const { keeper, seq, time, user } = tick
     const { age, waited } = retry
     return { seq, time, age, parts: [], ...omitUndefined({ keeper, user, waited }) }

@@ -44,6 +44,7 @@ const firstSeqOf = ({ parts }: StoredRun): number => parts[0]?.seq ?? 0
 
 const lastSeqOf = ({ parts }: StoredRun): number => parts.at(-1)?.seq ?? 0
 
+/** The records of the order of results in this tick: its own, and those of the runs that it opens. */
 export const positionsIn = (tick: Tick): ReadonlyArray<ReplayPosition> =>
   [tick, ...tick.parts].flatMap(({ turn }) => turn ?? [])
 

@@ -1,6 +1,8 @@
 /**
- * The job of `toolscope run`, of `serve`, or of `run` with promises returns the report of its plan, and so succeeds even if that plan
- * fails. Its log says so, because a retry and the list of sessions must tell it from a job whose own code has handled a failure.
+ * The job of `toolscope run` or `serve` returns the report of its plan, and so succeeds even if that plan fails. With promises, `run` does
+ * that for a plan that was stopped or refused.
+ *
+ * The job's log says so, because a retry and the list of sessions must tell it from a job whose own code has handled a failure.
  */
 import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"

@@ -4,7 +4,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
-import { type Finishing, Keeper, recordWait } from "../../../src/internal/shared/inbox.ts"
+import { type JobRunner, JobWaits, Keeper, recordWait } from "../../../src/internal/shared/inbox.ts"
 import { pass } from "../../inbox/support.ts"
 
 /**
@@ -70,13 +70,15 @@ export const makeBank = (faults: ReadonlyArray<Fault>, { contract, hasGate, isOn
   return { bank, Pay, pay, checkout: Effect.flatMap(pay, (receipt) => Fanout.call(Mail, receipt)) }
 }
 
-export const makeRunner = (log: Log.Log = Log.memory(), tryFor = 3_600_000, settings: Partial<Finishing> = {}) => {
+const describeFailure = (cause: Cause.Cause<unknown>) => `failed: ${Cause.pretty(cause).split("\n")[0]}`
+
+export const makeRunner = (log: Log.Log = Log.memory(), tryFor = 3_600_000, settings: Partial<JobRunner> = {}) => {
   /** Runs a job once. Returns how it has ended, or for whom it waits. */
   const run = Effect.fnUntraced(function* <A, E>(job: Effect.Effect<A, E>, id = "job", isAlive = () => true) {
-    const finishing: Finishing = { writes: [], hasFailedInOutage: false, ...settings }
+    const runner: JobRunner = { repeatsUndos: false, describeFailure, ...settings }
     const session = Session.run(job, { id, log, ifRunning: "takeOver" })
     const fiber = yield* Effect.forkDetach(
-      Effect.provideService(session, Keeper, { session: id, name: "shop", finishing })
+      Effect.provideService(session, Keeper, { session: id, name: "shop", runner })
     )
     for (let steps = 0; fiber.pollUnsafe() === undefined; steps++) {
       if (!isAlive()) return "crashed"
@@ -85,11 +87,12 @@ export const makeRunner = (log: Log.Log = Log.memory(), tryFor = 3_600_000, sett
     }
     const exit = yield* Fiber.await(fiber)
     if (exit._tag === "Success") return "succeeded"
-    if (finishing.scopeFailure !== undefined)
-      return (yield* recordWait({ keeper: "shop", log, session: id, tryFor }, "outage", finishing.scopeFailure, [])).for
-    if (finishing.writes.length === 0) return `failed: ${Cause.pretty(exit.cause).split("\n")[0]}`
-    const why = finishing.writes.map(({ why }) => why).join("; ")
-    return (yield* recordWait({ keeper: "shop", log, session: id, tryFor }, "writes", why, finishing.writes)).for
+    const error = Cause.squash(exit.cause)
+    if (!(error instanceof JobWaits)) return describeFailure(exit.cause)
+    // these tests tell a failure that has reached the code from a call that is held
+    if (error.reason._tag === "Outage" && error.reason.why.startsWith("failed: ")) return error.reason.why
+    const wait = yield* recordWait({ keeper: "shop", log, session: id, tryFor }, error.reason)
+    return wait?.for ?? describeFailure(exit.cause)
   })
   /** Runs a job again while it waits for a service. */
   const finish = <A, E>(job: Effect.Effect<A, E>, id = "job") =>

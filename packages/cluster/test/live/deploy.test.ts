@@ -4,10 +4,7 @@
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { Inbox } from "@toolscope/core"
 import { EntityId } from "effect/cluster/EntityId"
-import { MessageStorage } from "effect/cluster/MessageStorage"
-import { ReplyWithContext } from "effect/cluster/Reply"
 import { Sharding } from "effect/cluster/Sharding"
-import { Snowflake } from "effect/cluster/Snowflake"
 import * as ConfigProvider from "effect/ConfigProvider"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -152,26 +149,6 @@ for (const hasAddress of [true, false])
       assert.isEmpty(alerts)
     })
   )
-
-it.live("a job continues although a runner of 0.12 has answered its request with a defect", () =>
-  Effect.gen(function* () {
-    const url = postgres.newDatabase()
-    const { live, mayEnd } = makeRefunds()
-    const first = yield* startRunner(url, live, false)
-    yield* Effect.andThen(first.use(Refund.start("refund", "")), first.end)
-    yield* mayEnd.open
-
-    const old = yield* startRunner(url, other(), false)
-    const { cluster } = yield* old.use(Effect.service(Runner.Runner))
-    const reply = ReplyWithContext.fromDefect({
-      id: yield* Context.get(cluster, Sharding).getSnowflake,
-      requestId: Snowflake(postgres.query(url, "SELECT id FROM cluster_messages")),
-      defect: new Error("Entity type 'Refund' not registered")
-    })
-    yield* Effect.andThen(Context.get(cluster, MessageStorage).saveReply(reply), old.end)
-    yield* (yield* startRunner(url, live, false)).use(awaitStatus(Refund, "refund", "Succeeded"))
-  })
-)
 
 describe("a runner without an address", () => {
   it.live("gets the result of another's job, refuses to follow its events, and follows its own", () =>

@@ -78,7 +78,7 @@ describe("a request with another input", () => {
     }).pipe(onRunner(live))
   })
 
-  it.live("is refused by the owner, if a caller of 0.12 has sent it unchecked", () => {
+  it.live("is refused by the owner, if it has come past its caller's check", () => {
     const { live, payers } = makeCheckout()
     return Effect.gen(function* () {
       const { cluster, log } = yield* Runner.Runner
@@ -210,7 +210,7 @@ describe("the stored input and result", () => {
     })
   )
 
-  it.live("do not pass to the next session with that id, if 0.12 has deleted theirs", () =>
+  it.live("do not pass to the next session with that id, if they have outlasted the deletion of theirs", () =>
     Effect.gen(function* () {
       const file = yield* newFile
       const { live, payers } = makeCheckout()

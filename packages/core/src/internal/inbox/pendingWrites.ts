@@ -66,7 +66,7 @@ export const findLastStandingWrite = (
 
 /**
  * `otherEntries` are the other entries of the session. `legacyAtomicPlaces` are the keys of the runs in open scopes
- * that release 0.7 or earlier has stored without `isAtomic`.
+ * whose openings lack `isAtomic`.
  */
 export const findPendingWrites = (
   history: History,

@@ -24,6 +24,24 @@ export const mayHaveActed = (contract: Contract, error: unknown): boolean => {
 export const mayRepeat = (contract: Contract, acted: boolean): boolean =>
   !acted || contract.effect === "none" || contract.repeat !== "never"
 
+/** What settles a write that may have happened. */
+export type DoubtRemedy = "repetition" | "probe" | "undo" | "person"
+
+/** The first remedy that the contract offers. Recovery, a waiting job and a job's retry all ask this. */
+export const remedyForDoubt = (contract: Contract): DoubtRemedy => {
+  // a key or the write's own nature makes a second request harmless
+  if (contract.effect === "none" || contract.repeat !== "never") return "repetition"
+  // the service can say whether the first one has arrived
+  if (contract.probe !== undefined) return "probe"
+  // nobody finds out, but the write can be taken back
+  if (contract.compensate !== undefined) return "undo"
+  return "person"
+}
+
+/** Whether a write in doubt can run again, or get its result, without a person. */
+export const canContinueAfterDoubt = (contract: Contract): boolean =>
+  ["repetition", "probe"].includes(remedyForDoubt(contract))
+
 /**
  * Whether a retry can ever be allowed. If not, Toolscope refuses a plan that asks for one.
  */

@@ -246,7 +246,7 @@ const judgeFailedWrite = (
       return Result.succeed(keepNothing(late, "settled"))
     const wasCutOff =
       before !== undefined && before.stop === undefined && wasStopped(call) && call.stop?.reason.source !== "deadline"
-    if (wasCutOff && actsAtStart && (mayRepeat || (contract as Contract.Acting).probe !== undefined))
+    if (wasCutOff && actsAtStart && ContractRules.canContinueAfterDoubt(contract))
       return Result.succeed(keepNothing(late, "unchanged"))
     if (mayRepeat) return Result.succeed(keepNothing(late, "onRequest"))
     return Result.fail(

@@ -28,6 +28,7 @@ import { bank, eventsAfter } from "../stored/since-0.3.ts"
 import { clerk } from "../stored/since-0.4.ts"
 import { job } from "../stored/since-0.5.ts"
 import { mailing } from "../stored/since-0.6.ts"
+import { jobs, moveClockTo, recordedAtMillis, runnerOn, Waiting } from "../stored/since-0.13.ts"
 import { ledger } from "../stored/tools.ts"
 
 const tools = join(import.meta.dirname, "../stored/tools.ts")
@@ -132,12 +133,33 @@ const continuesSince06 = (log: Log.Log) =>
     assert.deepStrictEqual(ledger, ["mail"])
   })
 
+const continuesSince013 = Effect.gen(function* () {
+  const { log } = yield* Runner.Runner
+  for (const [job, answer] of Object.entries({ approval: true, question: 204 }))
+    yield* Session.answer(log, job, (yield* Session.questions(log, job))[0]!.id, answer)
+  const { items } = yield* Inbox.list(log, { session: "doubt", kinds: ["doubt"] })
+  yield* Inbox.close(log, items[0]!.id, "happened", { result: "confirmed" })
+  yield* Waiting.start("defect", "defect")
+
+  // only reads, so each job must wake by itself
+  const awaitValue = (job: string) =>
+    Effect.repeat(Effect.delay(Waiting.status(job), "100 millis"), {
+      until: (status) => status?._tag === "Succeeded"
+    }).pipe(Effect.map((status) => [job, Object(status).value]))
+  assert.deepStrictEqual(Object.fromEntries(yield* Effect.forEach(Object.keys(jobs), awaitValue)), {
+    ...{ approval: "sent", question: "204", timeout: "None", doubt: "confirmed", defect: "mended", sleep: "slept" },
+    ...{ read: "done", refused: "done", keyed: "done", scope: "done", undo: "undone" }
+  })
+  assert.sameMembers(ledger, ["mail", "read: look", "refused: ship", "keyed: charge", "scope: look", "undo: cancel"])
+})
+
 describe.each(recordedVersions())("what %s stored", (version) => {
+  const minorVersion = Number(version.split(".")[1])
   const continuesAll = (log: Chat.Store) =>
     Effect.forEach(
       [continuesBoth, continuesSince02, continuesSince03, continuesSince04, continuesSince05, continuesSince06].slice(
         0,
-        Number(version.split(".")[1])
+        minorVersion
       ),
       (check) => Effect.scoped<void, unknown, Scope.Scope>(check(log, version))
     )
@@ -179,6 +201,11 @@ describe.each(recordedVersions())("what %s stored", (version) => {
       assert.deepStrictEqual(ledger, ["pay 20"])
     }).pipe(Effect.provide(Layer.provideMerge(invoice(Effect.void), Runner.sqlite(at("cluster.db")))))
   )
+
+  it.runIf(minorVersion >= 13)("continues a Program from each of its waits", async () => {
+    using _clock = moveClockTo(recordedAtMillis + 3_600_000)
+    await Effect.runPromise(Effect.provide(continuesSince013, runnerOn(at("programs.db"))))
+  })
 
   it("prints the same report for the finished plan, and the same outcomes for a new run of it", async () => {
     const run = async (...more: ReadonlyArray<string>) => {

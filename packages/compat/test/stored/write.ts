@@ -1,6 +1,7 @@
 /**
  * Writes one file of every stored format into a folder, with the release in the working directory.
  */
+import "./anonymous.ts"
 import { Agent, type Chat } from "@toolscope/agent"
 import { Runner } from "@toolscope/cluster"
 import { Session } from "@toolscope/core"
@@ -20,6 +21,7 @@ import * as Since03 from "./since-0.3.ts"
 import * as Since04 from "./since-0.4.ts"
 import * as Since05 from "./since-0.5.ts"
 import * as Since06 from "./since-0.6.ts"
+import * as Since013 from "./since-0.13.ts"
 
 const at = (file: string) => join(process.argv[2]!, file)
 const anonymise = "UPDATE toolscope_sessions SET host = 'elsewhere', pid = 0"
@@ -64,6 +66,8 @@ const runner = Layer.provideMerge(
 )
 await Effect.runPromise(Effect.provide(Effect.andThen(Invoice.start("invoice", 10), hasPaid.await), runner))
 
+await Since013.record(at("programs.db"))
+
 writeFileSync(at("plan.json"), `${JSON.stringify(plan, null, 2)}\n`)
 const command = [
   ...process.execArgv,
@@ -72,7 +76,7 @@ const command = [
 ]
 writeFileSync(at("report.json"), execFileSync(process.execPath, command))
 
-for (const file of ["log.db", "encrypted.db", "cluster.db"]) {
+for (const file of ["log.db", "encrypted.db", "cluster.db", "programs.db"]) {
   const database = new DatabaseSync(at(file))
   database.exec(`${anonymise}; VACUUM`)
   database.close()

@@ -1,6 +1,7 @@
 /**
  * Writes the log of `transcripts.ts` into a folder, with the release in the working directory.
  */
+import "./anonymous.ts"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import { join } from "node:path"

@@ -3,8 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { isServerError, isTransient, isUnsentRequest, suggestsLostAnswer } from "../../data/clients/evidence.ts"
-import { findRetryAfter } from "../../data/clients/retryAfter.ts"
+import { judgeFailure } from "../../data/clients/judgeFailure.ts"
 import { warnOnce } from "../../data/mistakes.ts"
 import type { CallSpec } from "../../plan/node.ts"
 import type { KnownEffect } from "../../run/effects.ts"
@@ -13,10 +12,6 @@ import type { LiveRun } from "../state/liveRun.ts"
 import type { BoundUndo } from "./state/runUndos.ts"
 
 const firstPauseMillis = 100
-
-/** An undo whose answer was lost may have happened, and a refund without a key would then be paid twice. */
-export const showsServiceAway = (error: unknown): boolean =>
-  isServerError(error) || isUnsentRequest(error) || (isTransient(error) && !suggestsLostAnswer(error))
 
 export interface UndoAllowance {
   /** When the time limit ends, in the time of `Engine.activeMillis`. */
@@ -45,10 +40,13 @@ export const undoWithRetries = (
   const tryOnce = Effect.scoped(Effect.suspend(() => undo(hasValue ? Option.some(value) : Option.none())))
   const tryWithBackoff = (backoffMillis: number): Effect.Effect<unknown, unknown> =>
     Effect.catchCause(tryOnce, (cause) => {
-      const error = Cause.squash(cause)
-      const pauseMillis = Math.max(backoffMillis, findRetryAfter(error, engine.clock.currentTimeMillisUnsafe()))
+      const options = { keepsWrapper: true, readsOnlyHeaderAt: engine.clock.currentTimeMillisUnsafe() }
+      const { outlook, request, retryAfterMillis } = judgeFailure(Cause.squash(cause), options)
+      // an undo whose answer was lost may have happened, and a refund without a key would then be paid twice
+      const mayRepeat = outlook === "outage" && request !== "lost"
+      const pauseMillis = Math.max(backoffMillis, retryAfterMillis)
       const hasTime = engine.activeMillis() + pauseMillis <= lastTryAt
-      if (!hasTime || Cause.hasInterrupts(cause) || !showsServiceAway(error)) return Effect.failCause(cause)
+      if (!hasTime || Cause.hasInterrupts(cause) || !mayRepeat) return Effect.failCause(cause)
       return Effect.andThen(engine.clock.sleep(Duration.millis(pauseMillis)), () =>
         mayRetry() ? tryWithBackoff(2 * backoffMillis) : Effect.failCause(cause)
       )

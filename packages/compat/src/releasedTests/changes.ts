@@ -3,19 +3,6 @@
  */
 import type { Change } from "./judge.ts"
 
-export const lastRelease = { version: "0.12.0", commit: "984c14de565b1316a6934e5124bd5d8d091cc9cf" } as const
+export const lastRelease = { version: "0.13.0", commit: "92b9c07319e53e30fbdcdf7213a2179bfebde26d" } as const
 
-export const changes: ReadonlyArray<Change> = [
-  {
-    step: "A second run of a job's id waits for the first",
-    tests: { "integration/test/manual/whichId.test.ts": ["`Session.run`, with the message's id"] }
-  },
-  {
-    step: "a model's repeat of a successful request or irreversible write",
-    tests: { "integration/test/manual/whichId.test.ts": ["`AiTools.conversation`, with the chat's id"] }
-  },
-  {
-    step: "add the pattern that the error shows",
-    tests: { "examples/test/starter.test.ts": ["the guide's table of mails is right for Contract.once"] }
-  }
-]
+export const changes: ReadonlyArray<Change> = []

@@ -52,7 +52,6 @@ const groups = {
     deploy: source("packages/proof/outside/deploy/main.ts"),
     errands: source("packages/proof/outside/errands/main.ts"),
     libraries: built("packages/proof/outside/libraries/main.ts"),
-    rollback: source("packages/proof/outside/deploy/rollback.ts"),
     llama: source("packages/proof/outside/llama/main.ts"),
     "mcp:auth": source("packages/mcp/conformance/auth.ts"),
     "mcp:conformance": source("packages/mcp/conformance/main.ts"),
@@ -63,8 +62,7 @@ const groups = {
     peers: source("packages/eval/peers/main.ts"),
     python: source("packages/proof/outside/python/main.ts"),
     races: source("packages/proof/outside/races/main.ts"),
-    slow: source("packages/proof/outside/slow/main.ts"),
-    waiting: built("packages/proof/outside/deploy/waiting.ts")
+    slow: source("packages/proof/outside/slow/main.ts")
   }
 }
 

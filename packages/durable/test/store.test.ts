@@ -77,7 +77,7 @@ it.effect("a wrapper loses only the members that would bypass it", () =>
       open: ["glance"],
       read: ["glance", "readVersion"],
       post: ["readVersion", "postAll"],
-      mail: ["readVersion", "packer"]
+      mail: ["readVersion", "packPage"]
     })
   })
 )

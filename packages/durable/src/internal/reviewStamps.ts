@@ -1,11 +1,10 @@
 /**
- * Keeps earlier releases from hiding the entries for review. Release 0.7 indexes a session without any, and 0.9 without those of
- * writes with `once`. Both then count the session as indexed.
+ * Finds the sessions whose stored index may lack entries for review, although it counts as current.
  *
  * The index of writes names the sessions that may have such entries. We store a **stamp** among their rows, with their last
- * tick and a version. An earlier release deletes or replaces the stamp, or stores a later tick, and so we know what to index again.
+ * tick and a version. A session whose stamp is missing, of another version or older than its last tick is indexed again.
  *
- * Before 0.10, a write with `once` left no such name. So each older session that may have one becomes a **suspect** until we have indexed it.
+ * A stored write with `once` may have left no such name. So each session that may have one is a **suspect** until we have indexed it.
  */
 import { claimsRowId, neverMillis, reviewHash } from "@toolscope/core/internal/shared/inbox"
 import type { LogError } from "@toolscope/core/Log"

@@ -24,19 +24,10 @@ const migrations = {
 
 const supportedVersion = Object.keys(migrations).length
 
-/** Milliseconds after an upgrade in which processes of the earlier release may still run. */
-const upgradeOverlapMillis = 86_400_000
-
-export interface Upgrade {
-  /** Keeps releases up to 0.4 from starting. Run it before a session is written, so that a mere reader locks nobody out. */
-  readonly begin: Effect.Effect<void, SqlError>
-  /** Whether so much time has passed since the upgrade that no process of the earlier release should still run. */
-  readonly isOver: () => boolean
-}
-
 /**
  * Creates the tables if they are missing. We check that first, because a migration takes a lock, which would wait for a
- * running backup.
+ * running backup. Returns the effect that records migration 2 in an older log. Run it before a session is written, so
+ * that a mere reader changes nothing.
  */
 export const migrate = Effect.gen(function* () {
   const sql = yield* SqlClient.SqlClient
@@ -46,19 +37,9 @@ export const migrate = Effect.gen(function* () {
     return yield* new LogError({ reason: new NewerSchema({ found: storedVersion, supported: supportedVersion }) })
   if (storedVersion === 0)
     yield* withLongTimeLimit(Migrator.make({})({ table, loader: Migrator.fromRecord(migrations) }))
-  // In a log that was upgraded from an earlier release, the name of migration 2 ends with the time of the upgrade.
-  const [formatsMigration] = yield* sql<{
-    readonly name: string
-  }>`SELECT name FROM toolscope_migrations WHERE migration_id = 2`
-  let upgradedAt = formatsMigration && Number(formatsMigration.name.split(" ")[1] ?? 0)
-  const begin = Effect.suspend(() => {
-    if (upgradedAt !== undefined) return Effect.void
-    const now = Date.now()
-    const recordUpgrade = sql`INSERT INTO toolscope_migrations (migration_id, name) VALUES (2, ${`formats ${now}`}) ON CONFLICT DO NOTHING`
-    return Effect.map(retryTransient(recordUpgrade), () => void (upgradedAt = now))
-  })
-  return {
-    begin,
-    isOver: () => upgradedAt !== undefined && Date.now() > upgradedAt + upgradeOverlapMillis
-  } satisfies Upgrade
+  let isCurrent = storedVersion !== 1
+  const recordFormats = sql`INSERT INTO toolscope_migrations (migration_id, name) VALUES (2, 'formats') ON CONFLICT DO NOTHING`
+  return Effect.suspend((): Effect.Effect<void, SqlError> =>
+    isCurrent ? Effect.void : Effect.map(retryTransient(recordFormats), () => void (isCurrent = true))
+  )
 })

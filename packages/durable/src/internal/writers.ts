@@ -2,7 +2,7 @@
  * Says whether another process runs a job and writes, so that a second run can wait for it.
  *
  * - **The mark names its writer.** In the column `marks`, each start of the row `scope` has the field `by`. The row names that tick.
- *   Releases up to 0.12 store no writer, so nobody waits for them.
+ *   Nobody waits for a mark without it.
  * - **A writer that leaves says so**, as after a handover: it sets the `time` of that row to -1, until the next mark.
  * - **An idle job does not count.** Its heartbeats lie in the future, and may be an hour apart (`scopeHeartbeat.ts`).
  */

@@ -1,6 +1,6 @@
 /**
- * A **wrapper** is a composite tool with `Shell` inside it, at any depth. 0.11 did not show its model the output of a failed command there. So an
- * answer stores the version of these words, and the results of an answer without one stay as that model has read them.
+ * A **wrapper** is a composite tool with `Shell` inside it, at any depth. An answer stores the version of the words for its result.
+ * After an answer without one, the model reads no output of a failed command there.
  */
 import type { Tool } from "@toolscope/core"
 import type { Words } from "@toolscope/core/internal/shared/reports"

@@ -19,7 +19,7 @@ export const Holder = Schema.Struct({
       space: Schema.String,
       pid: Schema.Int,
       thread: Schema.Int,
-      /** Instances of one image may share their host name, their namespace and their process id. Absent in release 0.3. */
+      /** Instances of one image may share their host name, their namespace and their process id. A stored holder may lack this. */
       machine: Schema.optionalKey(Schema.String)
     })
   )

@@ -40,7 +40,7 @@ export const findApplicationRandom = (services: Context.Context<never>): Random.
 
 /** The random part of a job's idempotency keys. Call it in a replay too, so that a seeded job draws the same numbers. */
 export const newSalt = (fiber: Fiber.Fiber<unknown, unknown>): string => {
-  // Up to 0.12 the salt came from `Random`. A stored job under a seed must still get the numbers that followed it.
+  // Draw a salt's bytes from `Random` and drop them. A stored job under a seed relies on the numbers that follow them.
   const providedRandom = findApplicationRandom(fiber.context)
   if (providedRandom !== undefined) drawBytes(providedRandom)
   return newId("", fiber)

@@ -23,7 +23,7 @@ export const withOwner = (id: string, owner: string, job: JobRecord = { isPlain:
   owner: sha256(JSON.stringify([id, owner]))
 })
 
-/** Up to 0.5, `Session.run` ignored its `owner`. We cannot tell that user from a stranger, and must not lock them out. */
+/** A first tick that names no owner and lacks `isUnowned` may have lost its owner. We cannot tell that user from a stranger, and must not lock them out. */
 const mayHaveLostOwner = ({ isUnowned, job, user }: Tick): boolean => (job ?? isUnowned ?? user) === undefined
 
 export const checkOwner = (

@@ -39,7 +39,7 @@ export const checkEdit = (spec: CallSpec, enteredParams: unknown): codec.Checked
     )
     return { issues, json }
   }
-  // A question stored by release 0.3 masks only the `Redacted` values, and not the `writeOnly` ones. So compare with
+  // A stored question may mask only the `Redacted` values, and not the `writeOnly` ones. So compare with
   // that form first, and with the fully masked form if that fails.
   const withRedactedRestored = restoreAgainst(mask(planned))
   const { issues, json } =

@@ -7,7 +7,7 @@ import { isPromiseLike } from "effect/Predicate"
 
 /**
  * Adds `signal` to the argument of an undo or a probe. It is not enumerable, so a callback that stores or compares the
- * whole object sees the same fields as in release 0.11.
+ * whole object does not see it.
  */
 export const withSignal = <D extends object>(done: D, controller: AbortController): D =>
   Object.defineProperty(done, "signal", { get: () => controller.signal, configurable: true })

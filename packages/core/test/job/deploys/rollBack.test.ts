@@ -1,4 +1,4 @@
-/** Release 0.12 reads sessions up to format 4. `npm run outside waiting` lets that release itself meet these jobs. */
+/** A job gets format 5 only if a reader of format 4 would misread it. */
 import { assert, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Log, Session, SessionError, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"

@@ -46,7 +46,7 @@ export const partsAtPlace = (
   { at, from, to }: MessagePlace
 ): ReadonlyArray<Part> => (messages[at]!.content as ReadonlyArray<Part>).slice(from, to)
 
-/** Release 0.2 stored no places for the messages that came during a reply, so we find them by their texts. */
+/** Finds the messages that came during a reply by their texts, for a log that has no places for them. */
 export const guessPlaces = (
   added: ReadonlyArray<Ai.Prompt.Message>,
   readMessages: ReadonlyArray<Pick<MessagePlace, "isPerson" | "number"> & { readonly text: string }>,

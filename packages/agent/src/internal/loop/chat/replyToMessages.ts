@@ -155,7 +155,7 @@ const restoreReply = (
     ...message,
     isPerson: message.key?.startsWith(backgroundKeyPrefix) !== true
   }))
-  // release 0.2 stored no places
+  // a log may lack the places
   const places = storedPlaces ?? guessPlaces(added.content, messagesWithSender, { at: firstEntryIndex, epoch })
   const messages = state.messages.restoreReply(readMessages, places, deferred)
   appendToHistory(state, added)

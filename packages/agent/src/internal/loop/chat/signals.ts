@@ -12,7 +12,7 @@ export const Signal = Schema.Literals(["halt", "withdraw", "note"])
 
 export const haltSignal = { text: "", stop: true, signal: "halt" } as const
 
-/** For the session of a background call. Release 0.10 reads it as a plain `halt`. */
+/** For the session of a background call. */
 export const haltByModelSignal = { ...haltSignal, byModel: true } as const
 
 /**

@@ -32,7 +32,7 @@ const findProblem = ({ session, watcher }: AgentRun, tool: Tool.Any): string | u
   const isStoredByConversation = watcher.settings.runAsStoredSession !== undefined
   const missingLog =
     isStoredByConversation || !isOnce(tool.contract) ? undefined : explainMissingLog(session, tool.name, logSetupHint)
-  // An agent that began under 0.12 may have a loose identity, and must replay as it ran.
+  // An agent that began under earlier rules may have a loose identity, and must replay as it ran.
   return missingLog ?? (continuesStoredWork(session) ? undefined : findLooseIdentity(tool))
 }
 

@@ -3,8 +3,8 @@
  * owns the only loop of an idle service.
  *
  * `rows.look` returns a *snapshot*: the rows that are `due`, those that come `next`, and the state of the inbox. A
- * *round* of the inbox works on its due entries. A *task* is a session that runs or waits here. `oldHosts` are
- * processes of releases up to 0.4 on the same log.
+ * *round* of the inbox works on its due entries. A *task* is a session that runs or waits here. `oldHosts` adopts
+ * the work that lies in mailboxes.
  *
  * - **One statement for each poll.** It covers the rows of work and the inbox, and says when either is due next.
  * - **Awake while somebody waits.** During a visit we poll every two seconds, whatever `pollEvery` says.

@@ -1,5 +1,5 @@
 /**
- * A snapshot of release 0.12 does not say which values of a result are secret, and a reader has no tools to ask. So
+ * A snapshot does not say which values of a result are secret, and a reader has no tools to ask. So
  * readers see no result that `toolscope sessions import` has stored without `shown`. The import cannot store that mask
  * itself, because a model would read it in place of the result.
  */

@@ -37,7 +37,7 @@ export interface Poll {
   readonly overdue: number
   /** The end of the first lease of each holder. Without a holder: when the next free row is due. */
   readonly next: ReadonlyArray<{ readonly holder: string | null; readonly dueIn: number }>
-  /** Whether a release up to 0.4, or a process without the table of work, may have left requests in mailboxes. */
+  /** Whether a process without the table of work may have left requests in mailboxes. */
   readonly hasOldRequests: boolean
   /** Absent if only the inbox's worker can tell. */
   readonly inbox?: { readonly dueIn: number; readonly tallies: ReadonlyArray<Tally> }

@@ -5,7 +5,7 @@ import fs from "node:fs"
 import { join } from "node:path"
 import semver from "semver"
 import { makeCopy } from "../packages/proof/mutants/copy.mjs"
-import { samples, testsOfSample } from "./release/versionSamples.ts"
+import { samples, testsOfSample } from "./versionSamples.ts"
 import { published } from "./workspaces.mjs"
 
 const peersOf = (name) => published.find(({ folder }) => folder === `packages/${name}`).manifest.peerDependencies

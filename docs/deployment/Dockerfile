@@ -1,5 +1,5 @@
 # The command with your own tools
-FROM node:24-slim
+FROM node:26-slim
 # An init as the first process reaps the orphans of commands and servers, which Node would leave as zombies
 RUN apt-get update && apt-get install -y --no-install-recommends tini && rm -rf /var/lib/apt/lists/*
 WORKDIR /app

@@ -1,5 +1,5 @@
 // A test with many seeds or cases runs a fixed sample of them, unless `TOOLSCOPE_THOROUGH=1` asks for all.
-// `.ci/release` sets that variable for every test file that imports this module.
+// `.ci/survey` sets that variable for every test file that imports this module.
 
 export const isThorough: boolean = process.env["TOOLSCOPE_THOROUGH"] === "1"
 

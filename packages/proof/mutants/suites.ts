@@ -1,4 +1,4 @@
-// The tests that may catch a negative control. `.ci/release` runs the controls again when one of these files changes.
+// The tests that may catch a negative control.
 import { globSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 

@@ -1,7 +1,7 @@
 // The list of slow tests, which `npm test` leaves out and `npm run test:slow` runs. A test that the list does not name is quick.
 //
 // - **Two halves.** One rule, `isListed`, sorts every test, so the two commands together run each test once.
-// - **No stale names.** Both commands fail if the list names a file or a test that does not exist.
+// - **Stale names warn.** Both commands say so if the list names a file or a test that does not exist.
 // - **Guarantees stay.** Each file of tests to which docs/guarantees.md links keeps a quick test.
 // - **Stored names stay.** The files of `guardsOfStoredNames` are quick, whatever they cost.
 //
@@ -44,16 +44,17 @@ export const readTestsOfGuarantees = (): ReadonlyArray<string> => {
   return [...(page.match(/(?<=\]\(\.\.\/)packages\/[^)]+\.test\.ts/g) ?? []), ...integrationTestsOfGuarantees]
 }
 
-/** Says what is wrong with the entries of one file, which has these `tests`. */
-export const findMistakes = (listed: Costs, tests: ReadonlyArray<string>, isOfGuarantee: boolean): Array<string> => {
-  const missing = Object.keys(listed).filter((name) => !tests.includes(name))
-  const mistakes = missing.map(
-    (name) => `${listName} names "${name}", but this file has no such test: rename or delete that line`
-  )
-  if (isOfGuarantee && tests.every((name) => isListed(listed, name)))
-    mistakes.push(`a guarantee relies on this file, but ${listName} names all its tests: delete one of those lines`)
-  return mistakes
-}
+/** A warning for each entry of a file that names none of its `tests`. */
+export const describeStaleNames = (listed: Costs, tests: ReadonlyArray<string>): Array<string> =>
+  Object.keys(listed)
+    .filter((name) => !tests.includes(name))
+    .map((name) => `${listName} names "${name}", but this file has no such test: rename or delete that line`)
+
+/** See "Guarantees stay". */
+export const findMistake = (listed: Costs, tests: ReadonlyArray<string>, isOfGuarantee: boolean): string | undefined =>
+  isOfGuarantee && tests.every((name) => isListed(listed, name))
+    ? `a guarantee relies on this file, but ${listName} names all its tests: delete one of those lines`
+    : undefined
 
 const selectSlow = (costs: Costs, isOfGuarantee: boolean): Costs => {
   const tests = Object.entries(costs)

@@ -1,7 +1,7 @@
 // Skips the tests of the other half in `npm test` and `npm run test:slow`, and notes the CPU time of each test.
 import { inject, type RunnerTask, type RunnerTestCase, type RunnerTestFile, type TestContext, TestRunner } from "vitest"
 import { isThorough } from "../effort.ts"
-import { findMistakes, type Half, isListed, readList, readTestsOfGuarantees } from "./list.ts"
+import { describeStaleNames, findMistake, type Half, isListed, readList, readTestsOfGuarantees } from "./list.ts"
 
 declare module "vitest" {
   interface ProvidedContext {
@@ -23,8 +23,11 @@ const halfOf = ({ file, fullTestName }: RunnerTestCase): Half =>
 
 const checkEntries = (file: RunnerTestFile): void => {
   const names = testsOf(file).map(({ fullTestName }) => fullTestName)
-  const mistakes = findMistakes(list[file.name] ?? {}, names, ofGuarantees.includes(file.name))
-  if (mistakes.length > 0) file.result = { state: "fail", errors: mistakes.map((message) => ({ message })) }
+  const listed = list[file.name] ?? {}
+  // Vitest hides what a passing file logs
+  for (const warning of describeStaleNames(listed, names)) process.stderr.write(`${file.name}: ${warning}\n`)
+  const message = findMistake(listed, names, ofGuarantees.includes(file.name))
+  if (message !== undefined) file.result = { state: "fail", errors: [{ message }] }
 }
 
 /** A busy machine barely changes this time, unlike that of a clock. */

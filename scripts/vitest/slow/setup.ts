@@ -6,7 +6,7 @@ export default async (project: TestProject): Promise<() => void> => {
   const { testFiles } = await project.globTestFiles()
   const missing = Object.keys(readList()).filter((file) => !testFiles.includes(`${project.config.root}/${file}`))
   if (missing.length > 0)
-    throw new Error(
+    console.warn(
       `${listName} names files that are not in the project "quick": ${missing.join(", ")}. Rename or delete their entries.`
     )
   return () => {

@@ -106,3 +106,10 @@ it("no container of ours has Node as its first process, which reaps no orphans",
   assert.isUndefined(podOf("kubernetes.yaml").containers[0].command)
   assert.isTrue(podOf("kubernetes-chats.yaml").shareProcessNamespace)
 })
+
+it("the image has a version of Node under which the command starts", () => {
+  const { engines } = JSON.parse(read("../../packages/cli/package.json")) as { engines: { node: string } }
+  const { subset } = createRequire(import.meta.url)("semver") as { subset: (part: string, whole: string) => boolean }
+  const version = /^FROM node:([\d.]+)/m.exec(read("Dockerfile"))![1]!
+  assert.isTrue(subset(version, engines.node), `the image has Node ${version}, but the command needs ${engines.node}`)
+})

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import {
   type CostsByFile,
-  findMistakes,
+  findMistake,
   guardsOfStoredNames,
   listName,
   updateList
@@ -57,16 +57,16 @@ it("the two commands together run each test once, and any other command runs bot
 it.each<[string, CostsByFile, string]>([
   ["test", { [file]: { "a shop > closes": 900 } }, '"a shop > closes", but this file has no such test'],
   ["file", { "packages/shop/test/gone.test.ts": { sweeps: 900 } }, "packages/shop/test/gone.test.ts"]
-])("a list that names a missing %s fails", (_, list, message) => {
-  const { output, status } = run(newRepository(list), "test")
+])("a list that names a missing %s only warns", (_, list, message) => {
+  const { output, ran, status } = run(newRepository(list), "test")
   assert.include(output, message)
-  assert.strictEqual(status, 1)
+  assert.deepStrictEqual([status, ran], [0, ["sells", "sweeps"]])
 })
 
 it("the file of a guarantee keeps a quick test", () => {
   const costs = { cheaper: 200, dearer: 900 }
-  assert.include(findMistakes(costs, Object.keys(costs), true).join(), "a guarantee relies on this file")
-  assert.isEmpty(findMistakes(costs, Object.keys(costs), false))
+  assert.include(findMistake(costs, Object.keys(costs), true), "a guarantee relies on this file")
+  assert.isUndefined(findMistake(costs, Object.keys(costs), false))
   assert.deepStrictEqual(updateList({}, { a: costs, b: costs, c: { quick: 3 } }, ["a"]), {
     a: { dearer: 900 },
     b: costs

@@ -19,6 +19,9 @@ const tables: Readonly<Record<Table, ReadonlyArray<Record<string, any>>>> = JSON
   readFileSync(new URL("golden/rows/0.11.0.json", import.meta.url), "utf8")
 )
 const entries = tables.toolscope_inbox.map(({ body }) => JSON.parse(body))
+const [outageRow] = JSON.parse(
+  readFileSync(new URL("golden/rows/0.14.0.json", import.meta.url), "utf8")
+).toolscope_inbox
 const inMemory = Effect.provide(SqliteClient.layer({ filename: ":memory:" }))
 
 const restore = Effect.fnUntraced(function* (table: Table) {
@@ -31,7 +34,7 @@ const restore = Effect.fnUntraced(function* (table: Table) {
 
 it("the frozen types of rows have a fixture for every kind and field", () => {
   const names = readFrozenTypes()
-  names.find("InboxEntry", entries)
+  names.find("InboxEntry", [...entries, JSON.parse(outageRow.body)])
   assert.deepStrictEqual([...names.undeclared], [], "users' logs have these names, so the frozen types must keep them")
   // these tables have further columns, which only SQL reads
   names.find(
@@ -100,5 +103,15 @@ it.effect("the row of a waiting job of 0.13.0 makes that job due, and shows in n
     yield* TestClock.setTime(row.due)
     assert.deepStrictEqual(yield* Session.due(log), ["offer"])
     assert.deepStrictEqual((yield* Inbox.list(log, { kinds: ["stalled"], review: true })).items, [])
+  }).pipe(inMemory)
+)
+
+it.effect("the row of a job of 0.14.0 that waits for a service names its outage", () =>
+  Effect.gen(function* () {
+    const sql = yield* SqlClient.SqlClient
+    const log = yield* SqlLog.make()
+    yield* sql`INSERT INTO toolscope_inbox ${sql.insert(outageRow)}`
+    yield* TestClock.setTime(outageRow.at)
+    expect((yield* Inbox.list(log)).items).toMatchObject([{ session: "order", outage: "price" }])
   }).pipe(inMemory)
 )

@@ -27,6 +27,15 @@ it.live("gives a receipt to another job of its user, and to no other user", () =
   }).pipe(Effect.provide(Layer.provideMerge(live, Runner.sqlite(":memory:"))))
 })
 
+it.live("with services and no owner, gives a receipt only to a job with an equal input", () => {
+  const pay = makePayment("never")
+  const live = Checkout.layer(() => pay, { services: () => Layer.empty })
+  return Effect.gen(function* () {
+    const results = yield* Effect.forEach(["ada", "bob", "ada"], (user, i) => Checkout.run(`request-${i}`, { user }))
+    assert.deepStrictEqual(results, ["receipt 1", "RepeatRefused", "receipt 1"])
+  }).pipe(Effect.provide(Layer.provideMerge(live, Runner.sqlite(":memory:"))))
+})
+
 it.live("continues a job that began without an owner", () => {
   const pay = makePayment("always")
   const live = Checkout.layer(() => pay, { owner: ({ user }) => user })

@@ -54,9 +54,9 @@ describe.concurrent("a runner", () => {
           yield* Effect.gen(function* () {
             const log = yield* SqliteLog.make(file)
             for (const { id } of yield* Session.questions(log, "job")) yield* Session.answer(log, "job", id, true)
-            const finishing = { writes: [], hasFailedInOutage: false }
+            const runner = { quickPausesMillis: [], repeatsUndos: false, tryForMillis: 0, describeFailure: String }
             yield* Session.run(code, { id: "job", log, drain: 0, onInterrupt: "handOver" }).pipe(
-              Effect.provideService(Keeper, { session: "job", name: keeperOf("Job"), finishing }),
+              Effect.provideService(Keeper, { session: "job", name: keeperOf("Job"), runner }),
               Effect.raceFirst(reachedLastCall.await)
             )
           }).pipe(Effect.scoped)

@@ -251,6 +251,17 @@ describe("a sleep that has ended beside an approval", () => {
     race: [(pay) => Effect.race(pay, sleep), false],
     "race, with a value": [(pay) => Effect.race(Effect.map(Effect.as(sleep, 1), String), pay), false],
     "raceFirst, with an error": [(pay) => Effect.raceFirst(pay, giveUp), false],
+    "raceFirst, with a generator": [
+      (pay) =>
+        Effect.raceFirst(
+          pay,
+          Effect.gen(function* () {
+            yield* sleep
+            return "expired"
+          })
+        ),
+      false
+    ],
     "race, which ignores an error": [(pay) => Effect.race(pay, giveUp), true],
     all: [(pay) => Effect.all([pay, sleep], { concurrency: 2 }), true],
     "a fork": [(pay) => Effect.andThen(Effect.forkDetach(sleep), pay), true]

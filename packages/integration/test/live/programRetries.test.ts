@@ -11,13 +11,16 @@ import { Program, Runner } from "@toolscope/cluster"
 
 type Read = Effect.Effect<string>
 
-/** The model fails with `reason` for its first request. Returns what the first caller is told to wait for. */
+const rateLimit = new AiError.RateLimitError({})
+
+/** The model fails with `reason` for its first request, and with a rate limit for all its quick tries too. Returns what the first caller is told to wait for. */
 const startSummary = Effect.fnUntraced(function* (
   reason: AiError.AiErrorReason,
   around: (read: Read) => Read = (read) => read
 ) {
   const [alerts, summaries] = [yield* Queue.unbounded<Inbox.Entry>(), yield* Queue.unbounded<string>()]
-  const model = ScriptedModel.make([{ fail: AiError.make({ module: "test", method: "ask", reason }) }, "A leaf."])
+  const failure = { fail: AiError.make({ module: "test", method: "ask", reason }) }
+  const model = ScriptedModel.make([...Array.from({ length: reason === rateLimit ? 5 : 1 }, () => failure), "A leaf."])
   const Reader = Agent.make("reader", { languageModel: model.layer, model: { retries: 0 } })
   const Summary = Program.make("Summary", { input: Schema.String })
   const summarise = (text: string) =>
@@ -31,7 +34,7 @@ const startSummary = Effect.fnUntraced(function* (
 
 it.live("asks a model again by itself after a rate limit, and alerts nobody", () =>
   Effect.gen(function* () {
-    const { alerts, summaries, waitsFor } = yield* startSummary(new AiError.RateLimitError({}))
+    const { alerts, summaries, waitsFor } = yield* startSummary(rateLimit)
     assert.deepStrictEqual(
       [waitsFor, yield* Queue.take(summaries), yield* Queue.size(alerts)],
       ["service", "A leaf.", 0]
@@ -43,7 +46,7 @@ it.live("alerts a person at once to a wrong key, and continues after their retry
   Effect.gen(function* () {
     const wrongKey = new AiError.AuthenticationError({ kind: "InvalidKey" })
     const { alerts, log, model, summaries, waitsFor } = yield* startSummary(wrongKey)
-    assert.include((yield* Queue.take(alerts)).error, "could not use its model")
+    assert.include((yield* Queue.take(alerts)).error, "InvalidKey")
     assert.deepStrictEqual([waitsFor, model.prompts().length], ["operator", 1])
     yield* Session.retry(log, "tea")
     assert.strictEqual(yield* Queue.take(summaries), "A leaf.")
@@ -51,7 +54,7 @@ it.live("alerts a person at once to a wrong key, and continues after their retry
 )
 
 it.live.each([
-  ["a rate limit", new AiError.RateLimitError({}), "service"],
+  ["a rate limit", rateLimit, "service"],
   ["a wrong key", new AiError.AuthenticationError({ kind: "InvalidKey" }), "operator"]
 ] as const)("keeps the booking of an atomic scope whose model meets %s", ([, reason, expected]) =>
   Effect.gen(function* () {

@@ -9,6 +9,7 @@
 import type { Json } from "effect/Schema"
 import type { InboxEntry } from "../../Format.ts"
 import { describeIssues } from "../data/json/codec.ts"
+import { omitUndefined } from "../data/json/json.ts"
 import { findHandBack } from "../job/inbox/waits.ts"
 import { neverMillis, overdueAfterMillis, type Row } from "../log/inbox/inboxIndex.ts"
 import type { InboxRecords, Wait, WriteWait } from "../log/inbox/records.ts"
@@ -90,12 +91,30 @@ const assignAwaitedWrite = <I extends Item>(job: WaitingJob, item: I, write: Wri
   return { ...row, ...notification, personAt: entry.at, entry: personEntry } as Item as I
 }
 
+const readAdvice = ". To let the code go on without a read, give it an Effect.timeout, or give its call a retry"
+
+const describeStandstill = ({ next, writes }: Wait): string => {
+  const state = next === undefined ? "the runtime has stopped trying" : "its job has waited long, and keeps trying"
+  return writes.some(({ needsPerson, onlyReads }) => onlyReads === true && !needsPerson) ? state + readAdvice : state
+}
+
+/** The names of all that is away, unless the job waits for a verdict alone (`outages.ts`). */
+const findOutage = ({ writes }: Wait): string | undefined => {
+  const names = writes.flatMap(({ entry, needsPerson, outage }) => (needsPerson && entry ? [] : (outage ?? [])))
+  return names.length === 0 ? undefined : [...new Set(names)].sort().join(", ")
+}
+
+/** The stored name for a job's silence behind an older entry. It lasts until the job's next wait. */
+export const silenceName = (records: InboxRecords): string => `behind${records.all("waits", "job").length}`
+
 /** Lets a person hand the job back, and shows that they have until it has run. */
 const assignStuckJob = <I extends Item>({ records, wait }: WaitingJob, item: I): I => {
   const handBack = findHandBack(records)
   if (handBack === undefined) {
-    const why = wait.next === undefined ? "the runtime has stopped trying" : "its job has waited long, and keeps trying"
-    return { ...item, entry: { ...item.entry, ...(item.entry.owner === "person" && { why }), canRetry: true } }
+    const why = item.entry.owner === "person" ? describeStandstill(wait) : undefined
+    const entry = { ...item.entry, ...omitUndefined({ why, outage: findOutage(wait) }), canRetry: true }
+    const isSilent = records.get("told", entry.id, silenceName(records)) !== undefined
+    return { ...(isSilent ? withoutAlert(item) : item), entry }
   }
   const { pendingNotification: _notification, ...row } = item
   const { why: _why, ...entry } = item.entry

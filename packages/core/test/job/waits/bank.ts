@@ -72,10 +72,19 @@ export const makeBank = (faults: ReadonlyArray<Fault>, { contract, hasGate, isOn
 
 const describeFailure = (cause: Cause.Cause<unknown>) => `failed: ${Cause.pretty(cause).split("\n")[0]}`
 
+/** The settings of a real runner. Without them, every failure suspends its job at once. */
+export const withQuickTries = { quickPausesMillis: [250, 500, 1_000, 2_000] }
+
 export const makeRunner = (log: Log.Log = Log.memory(), tryFor = 3_600_000, settings: Partial<JobRunner> = {}) => {
   /** Runs a job once. Returns how it has ended, or for whom it waits. */
   const run = Effect.fnUntraced(function* <A, E>(job: Effect.Effect<A, E>, id = "job", isAlive = () => true) {
-    const runner: JobRunner = { repeatsUndos: false, describeFailure, ...settings }
+    const runner: JobRunner = {
+      repeatsUndos: false,
+      tryForMillis: tryFor,
+      quickPausesMillis: [],
+      describeFailure,
+      ...settings
+    }
     const session = Session.run(job, { id, log, ifRunning: "takeOver" })
     const fiber = yield* Effect.forkDetach(
       Effect.provideService(session, Keeper, { session: id, name: "shop", runner })

@@ -5,14 +5,14 @@ import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import { pass } from "../../inbox/support.ts"
 import { dyingLog } from "../process.ts"
-import { type Fault, makeBank, makeRunner } from "./bank.ts"
+import { type Fault, makeBank, makeRunner, withQuickTries } from "./bank.ts"
 
 const faults: ReadonlyArray<Fault> = ["refuses", "fails", "loses", "lands", "drops", "hangs", "slow"]
 
 const pick = <A>(choices: ReadonlyArray<A>): Effect.Effect<A> =>
   Effect.map(Random.nextIntBetween(0, choices.length - 1), (index) => choices[index] as A)
 
-it.effect.each(Array.from({ length: 40 }, (_, seed) => seed))("seed %i", (seed) =>
+it.effect.each(Array.from({ length: 60 }, (_, seed) => seed))("seed %i", (seed) =>
   Effect.gen(function* () {
     const hasGate = yield* pick([false, true])
     const probe = yield* pick([undefined, "finds", "confirms"] as const)
@@ -22,7 +22,8 @@ it.effect.each(Array.from({ length: 40 }, (_, seed) => seed))("seed %i", (seed) 
     const possibleFaults = faults.filter((fault) => !hasGate || fault !== "hangs")
     const { bank, pay } = makeBank(yield* Effect.replicateEffect(pick(possibleFaults), 3), options)
     const log = Log.memory()
-    const { entries, run } = makeRunner(log)
+    const settings = seed < 40 ? {} : withQuickTries
+    const { entries, run } = makeRunner(log, undefined, settings)
     // The operator tells the truth as of now, and heeds a refusal.
     const settle = ({ id }: Inbox.Entry) =>
       bank.charges.length > 0
@@ -34,7 +35,7 @@ it.effect.each(Array.from({ length: 40 }, (_, seed) => seed))("seed %i", (seed) 
       bank.isProbeUp = yield* pick([true, true, false])
       if (round < 6 && (yield* pick([true, false, false]))) {
         const dying = dyingLog(log, yield* Random.nextIntBetween(0, 4))
-        yield* makeRunner(dying.log).run(pay, id, dying.isAlive)
+        yield* makeRunner(dying.log, undefined, settings).run(pay, id, dying.isAlive)
         // a dead process sends nothing more, but this one cannot take back a slow request
         yield* pass(1, 30)
       }

@@ -37,6 +37,7 @@ describe("the scope stays open, and the read is tried again,", () => {
     "beside another read": ({ bookThen, quote }) => bookThen(Effect.all([quote, quote], { concurrency: 2 })),
     "in a nested scope": ({ bookThen, quote }) => Fanout.atomic(bookThen(quote)),
     "in a nested scope without a write": ({ bookThen, quote }) => bookThen(Fanout.atomic(quote)),
+    "whatever its fallback would do": ({ bookThen, quote }) => bookThen(Effect.mapError(quote, () => "no price")),
     "under a timeout": ({ bookThen, quote }) => Effect.timeout(bookThen(quote), "1 hour"),
     "in a composite tool": ({ Book, bookThen, Quote, quote }) =>
       Fanout.call(
@@ -59,8 +60,7 @@ describe("the scope stays open, and the read is tried again,", () => {
 
 describe("the scope undoes at once", () => {
   const jobs: Record<string, (hotel: Hotel) => Job> = {
-    "if a fallback fails with an error of its own": ({ bookThen, quote }) =>
-      bookThen(Effect.catch(quote, () => Effect.fail("no price"))),
+    "after the retries of the call": ({ bookThen, Quote }) => bookThen(Fanout.call(Quote, undefined, { retry: 1 })),
     "under Plan.deadline": ({ bookThen, Quote }) => bookThen(Fanout.run(Plan.deadline(Plan.call(Quote), "1 minute"))),
     "if the read is refused for good": ({ bookThen }) => bookThen(makeHotel(404).quote)
   }
@@ -83,11 +83,11 @@ describe("the scope undoes at once", () => {
   )
 })
 
-it.effect("a fallback inside the scope handles the outage", () =>
+it.effect("a timeout inside the scope ends the wait", () =>
   Effect.gen(function* () {
     const { bookThen, hotel, quote } = makeHotel()
     assert.deepStrictEqual(
-      [yield* makeRunner().run(bookThen(Effect.ignore(quote))), hotel.ledger],
+      [yield* makeRunner().finish(bookThen(Effect.ignore(Effect.timeout(quote, "2 seconds")))), hotel.ledger],
       ["succeeded", ["book"]]
     )
   })
@@ -103,7 +103,7 @@ it.effect("the wait cuts off no write beside the scope", () =>
       )
     const mail = Fanout.call(Tool.make("mail", { contract: Contract.request(), handler }))
     const job = Effect.all([Effect.ignore(bookThen(quote)), mail], { concurrency: 2 })
-    assert.deepStrictEqual([yield* makeRunner().run(job), hotel.ledger], ["succeeded", ["book", "cancel", "mail"]])
+    assert.deepStrictEqual([yield* makeRunner().run(job), hotel.ledger], ["service", ["book", "mail"]])
   })
 )
 

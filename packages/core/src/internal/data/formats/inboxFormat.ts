@@ -128,6 +128,13 @@ export type InboxEntry = {
   readonly tries?: ReadonlyArray<{ readonly at: number; readonly error?: string }>
   /** When the runtime tries next. */
   readonly nextTry?: number
+  /**
+   * For the job of a `Program` that waits for a service: the tools that are away. The jobs of that Program with the same
+   * `outage` share one alert, and a retry of one entry continues them all.
+   *
+   * @since 0.14.0
+   */
+  readonly outage?: string
   /** Pass its `id` to `answer` or `deny`. */
   readonly question?: Question
   readonly closed?: InboxClosing

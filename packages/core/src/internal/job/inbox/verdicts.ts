@@ -1,5 +1,5 @@
 /**
- * `Verdicts` reads what the inbox has settled about the open writes of a job, as of the moment when the job was opened.
+ * `Verdicts` reads what the inbox has settled about the open writes of a job, as of the moment when the job has last read its records.
  *
  * - **A verdict is about one request.** The id of an entry changes with each resend, or an old "not happened" would pay again.
  * - **Happened stays happened.** Once a probe has found a write, its wait says so, and no later "no" sends it again.
@@ -28,13 +28,27 @@ export const voidResultOf = (success: codec.AnySchema | undefined): SuccessEnd |
 
 export class Verdicts {
   private readonly session: string
-  private readonly records: InboxRecords
-  private readonly earlierWaits: ReadonlyArray<WriteWait>
+  private records: InboxRecords
+  /** Those of earlier runs, and then those of this one. */
+  private readonly earlierWaits: Array<WriteWait>
 
   constructor(session: string, records: InboxRecords) {
     this.session = session
     this.records = records
     this.earlierWaits = records.listInOrder("waits", "job").flatMap(({ writes }) => writes)
+  }
+
+  update(records: InboxRecords): void {
+    this.records = records
+  }
+
+  /** A try in place must know the waits of this run, which may never be stored. */
+  remember(waits: ReadonlyArray<WriteWait>): void {
+    this.earlierWaits.push(...waits.filter(({ entry }) => entry !== undefined))
+  }
+
+  hasStoredWait(call: string): boolean {
+    return this.records.all("waits", "job").some(({ writes }) => writes.some((write) => write.call === call))
   }
 
   callIdOf({ run }: LiveRun, { spec }: CallFacts): string {

@@ -36,7 +36,7 @@ const heldWritesOf = ({ engine }: LiveRun): HeldWritesHost<LiveRun> => engine.jo
  * its undo had begun, or its handler never began. Otherwise asks the inbox, and then the probe, if there is one.
  */
 export const recoverOrphan = (live: LiveRun, call: CallFacts): void => {
-  const contract = contractForRecovery(call.spec.contract, live.recovery.contracts!.ofCalls.get(call.spec.index))
+  const contract = contractForRecovery(call.spec.contract, live.recovery.contracts?.ofCalls.get(call.spec.index))
   if (call.history.recoveryState === "undoing") {
     for (const { key, state } of call.history.ownEffects) if (state === "unknown") markInFlight(live, call.spec, key)
     return endAfterUndo(live, call)
@@ -53,12 +53,12 @@ export const recoverOrphan = (live: LiveRun, call: CallFacts): void => {
   const findResult = () => heldWrites.findResult({ live, call, key: idempotencyKeyOf(live.run.opening, call.spec, 0) })
   const settledResult = actsAtStart && verdicts[0] === "yes" ? findResult() : undefined
   if (settledResult !== undefined) return endWithFoundResult(live, call, settledResult)
-  if (heldWrites.holdIfStillRunning(live, call, { contract, keys }, () => recoverOrphan(live, call))) return
   // The earlier process may have sent these requests just now, unless its handler was suspended.
   if (!(actsAtStart && mayHaveBeenSuspended(live, call)))
     for (const [i, key] of keys.entries()) if (verdicts[i] === undefined) markInFlight(live, call.spec, key)
   const decide = (probeAnswers: ReadonlyArray<ProbeAnswer>): void => {
     const answers = verdicts.map((verdict, i) => verdict ?? probeAnswers[i] ?? "unknown")
+    if (heldWrites.holdIfStillRunning(live, call, { answers, contract, keys }, () => recoverOrphan(live, call))) return
     const result = actsAtStart && answers[0] === "yes" && heldWrites.mayHold(live, call) ? findResult() : undefined
     if (result !== undefined) return endWithFoundResult(live, call, result)
     const hasAnswers = actsAtStart || probeAnswers.length > 0 || verdicts.some((verdict) => verdict !== undefined)
@@ -249,11 +249,11 @@ const mayRepeatAfterActing = (contract: Contract.Contract): boolean => ContractR
 
 const hasProbe = (contract: Contract.Contract): boolean => contract.effect !== "none" && contract.probe !== undefined
 
-/** A timeout has stopped only the attempt of a write for which the job waits. */
+/** A timeout has stopped only the attempt of a call for which the job waits. */
 const isStillWanted = (live: LiveRun, call: CallFacts): boolean =>
   (Decision.decision(live.run.decisionState, call.spec.index) === undefined &&
     Decision.phase(live.run.decisionState, call.spec.index) !== "stopping") ||
-  heldWritesOf(live).mayHold(live, call)
+  heldWritesOf(live).awaitsEnd(live, call)
 
 /** Nothing is decided before this undo is over, so that the outcome of the call says whether anything remains. */
 const endAfterUndo = (live: LiveRun, call: CallFacts): void => {

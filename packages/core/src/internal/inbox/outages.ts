@@ -1,0 +1,48 @@
+/**
+ * The jobs of one service that wait for the same outage share an alert, and a retry.
+ *
+ * - **The oldest entry speaks for all.** Every process finds the same one, so none has to claim the outage.
+ * - **Nobody is forgotten.** A job that has stayed silent asks again after each further try that fails. So it alerts once
+ *   the older entries are gone, and only if its outage has lasted.
+ */
+import * as Effect from "effect/Effect"
+import type { InboxEntry } from "../../Format.ts"
+import type { Log, LogError } from "../../Log.ts"
+import { keeperColumnValues, type Position, type Row } from "../log/inbox/inboxIndex.ts"
+import { compareByPosition, findInboxIndex } from "./search.ts"
+
+const pageSize = 200
+
+/** The open entries of a service's jobs behind one outage, oldest first. Stops after the page that has reached `count`. */
+export const listJobsBehind = Effect.fnUntraced(function* (
+  log: Log,
+  keeper: string,
+  outage: string,
+  count: number = Infinity
+): Effect.fn.Return<ReadonlyArray<InboxEntry>, LogError> {
+  const index = findInboxIndex(log)
+  if (index === undefined) return []
+  yield* index.refresh("all")
+  const isBehind = (row: Row): boolean =>
+    row.state === "review" && row.entry.outage === outage && keeperColumnValues(keeper).includes(row.keeper)
+  const entries: Array<InboxEntry> = []
+  for (let after: Position | undefined; entries.length < count;) {
+    const rows: ReadonlyArray<Row> = yield* index.rows({ states: ["review"], kinds: ["stalled"] }, after, pageSize)
+    entries.push(...rows.filter(isBehind).map(({ entry }) => entry))
+    if (rows.length < pageSize) break
+    after = rows.at(-1)?.entry
+  }
+  return entries
+})
+
+/** Returns the entry with the number of its jobs, or `undefined` if an older entry speaks for it. */
+export const toAlertOfOutage = Effect.fnUntraced(function* (
+  log: Log,
+  keeper: string,
+  entry: InboxEntry
+): Effect.fn.Return<(InboxEntry & { readonly jobs?: number }) | undefined, LogError> {
+  if (entry.outage === undefined) return entry
+  const [oldest] = yield* listJobsBehind(log, keeper, entry.outage, 1)
+  if (oldest !== undefined && compareByPosition({ entry: oldest }, { entry }) < 0) return undefined
+  return { ...entry, jobs: Math.max(1, (yield* listJobsBehind(log, keeper, entry.outage)).length) }
+})

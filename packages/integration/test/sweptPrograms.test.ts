@@ -142,10 +142,9 @@ describe("a swept Program", () => {
     const Rate = Tool.make("rate", {
       failure: HttpError,
       contract: Contract.readOnly,
-      retry: 0,
       handler: () => send(Effect.void)
     })
-    const code = Effect.ignore(Effect.andThen(Fanout.call(Rate), pipeline))
+    const code = Effect.ignore(Effect.andThen(Fanout.call(Rate, undefined, { retry: 0 }), pipeline))
     return Effect.map(Effect.flip(sweep({ code }, isDone, ["loss of request of rate #1"])), ({ reason }) =>
       assert.strictEqual(reason._tag, "InvariantFailed")
     )

@@ -17,7 +17,8 @@ const tables = [
 const formatChecks = [
   'core/src/internal/log/format.ts: hasProperty(end?.json, "rules") && end.json.rules === 4 && hasProperty(end.json, "calls")',
   "core/src/internal/plan/document.ts: if (version !== undefined && version !== 1) {",
-  "durable/src/internal/schema.ts: if (storedVersion === 0)"
+  "durable/src/internal/schema.ts: if (storedVersion === 0)",
+  "durable/src/internal/schema.ts: let isCurrent = storedVersion !== 1"
 ]
 
 const version = String.raw`\b(?:\w*[rR]ules(?:Of|VersionIn)?|\w+Words|\w*[vV]ersion)\b(?:\([^()]*\))?(?: \?\? \d+)?\)*`

@@ -7,7 +7,7 @@ import { generate } from "../src/jobs/waiting/predict.ts"
 import { parse, show } from "../src/jobs/waiting/programs.ts"
 import { sweep } from "../src/jobs/waiting/sweep.ts"
 
-it.each([1, 3])("the waiting job of seed %i ends as in a process that stays up", async (seed) => {
+it.each([1, 2, 3])("the waiting job of seed %i ends as in a process that stays up", async (seed) => {
   assert.deepStrictEqual((await sweep(generate(seed), seed)).faults, [])
 })
 
@@ -20,6 +20,8 @@ it.each([
   ["all(declined,approve:20)", 1],
   ["timeout:80(nested(seq(flaky,approve:100)))", 255],
   ["nested(sleep:20)", 1],
+  ["seq(timeout:20(signal:40),all(early,signal:40))", 1],
+  ["remind:20(race:40(lost))", 3],
   ["all(nested(sleep:60),timeout:20(approve:40))", 1]
 ])("%s ends as in a process that stays up", async (text, seed) => {
   assert.deepStrictEqual(await sweep(parse(text), seed), { stories: 8, faults: [] })

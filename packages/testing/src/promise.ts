@@ -5,8 +5,8 @@
  * @since 0.4.0
  */
 import { Session } from "@toolscope/core"
-import type { RunSessionOptions, SessionContext } from "@toolscope/promise"
-import { makeSweepJob } from "@toolscope/promise/internal/shared/sweep"
+import type { JobSignal, RunSessionOptions, SessionContext } from "@toolscope/promise"
+import { coreSignalOf, makeSweepJob } from "@toolscope/promise/internal/shared/sweep"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -17,11 +17,11 @@ import { awaitAsEffect } from "./internal/faults/promises.ts"
 import type { Subject as AnySubject } from "./internal/faults/runTrial.ts"
 import { searchFaults } from "./internal/faults/search.ts"
 import { sweptSessionId, inspectValue } from "./internal/faults/trial.ts"
-import type { Aftermath, FaultOptions, FaultsSwept, People } from "./internal/faults/types.ts"
+import type { Aftermath, FaultOptions, FaultsSwept, People, SweptSignal } from "./internal/faults/types.ts"
 
 export { FaultError } from "./internal/faults/error.ts"
 export { request } from "./internal/faults/promises.ts"
-export type { Aftermath, FaultOptions, FaultsSwept } from "./internal/faults/types.ts"
+export type { Aftermath, FaultOptions, FaultsSwept, SweptSignal } from "./internal/faults/types.ts"
 
 type Program<A> = (session: SessionContext) => A | PromiseLike<A>
 type WithTools<A> = { readonly program: Program<A> } & Partial<Pick<RunSessionOptions, "tools">>
@@ -41,6 +41,12 @@ type Route<A> = {
  * @since 0.4.0
  */
 export interface Subject<World, A> extends Pick<People, "answer"> {
+  /**
+   * The signals that the job gets, in their order.
+   *
+   * @since 0.14.0
+   */
+  readonly signals?: ReadonlyArray<SweptSignal<JobSignal<any, any>>>
   /** Makes the world of one run: the fake services, which survive a crash. */
   readonly setup: () => World | PromiseLike<World>
   /** Called for each process. Returns the job for `runSession`. Without its `tools`, each failed undo passes to a person. */
@@ -54,7 +60,7 @@ export interface Subject<World, A> extends Pick<People, "answer"> {
  *
  * @since 0.9.0
  */
-export interface RouteSubject<World, A> extends Omit<Subject<World, A>, "answer" | "start"> {
+export interface RouteSubject<World, A> extends Omit<Subject<World, A>, "answer" | "signals" | "start"> {
   /** Called for each process. `owner` and `tools` are the options of `runSession`. */
   readonly start: (world: World) => Route<A> | PromiseLike<Route<A>>
 }
@@ -113,8 +119,10 @@ export const everyFault: {
       )
     return makeSweepJob(program, { id: sweptSessionId, ...(tools && { tools }) })
   }
+  const { signals, ...others } = subject as Subject<World, A>
   const effectSubject: AnySubject = {
-    ...subject,
+    ...others,
+    ...(signals && { signals: signals.map((one) => ({ ...one, signal: coreSignalOf(one.signal) })) }),
     setup: awaitAsEffect(subject.setup),
     start: (world: World) => awaitAsEffect(() => start(world)),
     invariant: (world: World, exit, aftermath) => subject.invariant(world, toSettledResult<A>(exit), aftermath)

@@ -21,6 +21,8 @@ import type { Row as InboxRow } from "./log/inbox/inboxIndex.ts"
 import type { RecordValues as Records } from "./log/inbox/records.ts"
 import type { Message } from "./log/mailbox.ts"
 import type { QuotaRow } from "./log/quotaRows.ts"
+import type { ParentRecord } from "./job/signals/parents.ts"
+import type { SignalRecord, TakenSignal } from "./log/signalMail.ts"
 import type { StopRequest } from "./log/stopMail.ts"
 import type * as Ends from "./log/stored/ends.ts"
 import type * as Events from "./log/stored/events.ts"
@@ -77,6 +79,7 @@ interface InputValues {
   readonly refusal: EncodedRefusal
   readonly part: PartResult | StoredDelivery
   readonly patch: true
+  readonly signal: TakenSignal
 }
 
 type EncodedInput<Kind = StoredInput["kind"]> = Kind extends keyof InputValues
@@ -110,6 +113,8 @@ export type Checks = [
   Unchanged<Differences<"NestedJobNote", NestedJobNote, Ticks.NestedJobNote>>,
   Unchanged<Differences<"Mail", Mail, Mails.Mail>>,
   Unchanged<Differences<"StopRequest", StopRequest, Mails.StopRequest>>,
+  Unchanged<Differences<"SignalRecord", SignalRecord, Mails.SignalRecord>>,
+  Unchanged<Differences<"ParentRecord", ParentRecord, Mails.ParentRecord>>,
   Unchanged<Differences<"ClaimRecord", EncodedClaimRecord, Mails.ClaimRecord>>,
   Unchanged<Differences<"Records", Records, Mails.Records>>,
   Unchanged<Differences<"InboxEntry", InboxRow["entry"], Rows.InboxEntry>>,

@@ -78,7 +78,16 @@ export const replay = Effect.fnUntraced(function* (sessions: Sessions) {
 })
 
 /** The frozen types that {@link findNames} looks for. */
-export const typesInSessions = ["Tick", "NestedJobNote", "Mail", "StopRequest", "ClaimRecord", "Records"]
+export const typesInSessions = [
+  "Tick",
+  "NestedJobNote",
+  "Mail",
+  "StopRequest",
+  "SignalRecord",
+  "ParentRecord",
+  "ClaimRecord",
+  "Records"
+]
 
 export const findNames = (names: StoredNames, sessions: Sessions): void => {
   const ticks = ticksIn(sessions)
@@ -99,6 +108,8 @@ export const findNames = (names: StoredNames, sessions: Sessions): void => {
       if (id.endsWith("#toolscope-inbox")) names.find("Records", [{ [kind]: reply.answer }])
       else if (id.endsWith("#toolscope-once")) names.find("ClaimRecord", [reply.answer])
       else if (kind === "stopCall") names.find("StopRequest", [reply.answer])
+      else if (kind === "?signal") names.find("SignalRecord", [reply.answer])
+      else if (kind === "parent") names.find("ParentRecord", [reply.answer])
     }
   }
 }

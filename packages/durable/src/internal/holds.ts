@@ -7,6 +7,7 @@
  * - **The inbox leaves it alone.** The index never names a held session as due.
  * - **No yes is stored.** The first reply wins, so the operator could no longer deny that approval.
  */
+import { isSignal } from "@toolscope/core/internal/shared/signals"
 import type { Holds } from "@toolscope/core/internal/shared/store"
 import { LogError, type Mail, Refused, Unavailable } from "@toolscope/core/Log"
 import * as Arr from "effect/Array"
@@ -29,12 +30,12 @@ export const heldError = (session: string): LogError => {
 
 /**
  * Whether this mail would let a job proceed: a message, or any answer but a denial. We recognise an answer by the `?`
- * in the id of its question.
+ * in the id of its question. A signal is kept, because its sender may not try again.
  */
 export const isMessageOrConsent = ({ question, reply }: Mail): boolean => {
   if (!("answer" in reply)) return false
   if (/^message \d+$/.test(question)) return true
-  return question.includes("?") && !isDenial(reply.answer)
+  return question.includes("?") && !isSignal({ question }) && !isDenial(reply.answer)
 }
 
 export const refuseIfHeld = Effect.fnUntraced(function* (

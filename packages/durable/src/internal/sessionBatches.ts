@@ -1,5 +1,6 @@
 /** Reads and deletes many sessions with a fixed number of statements. All ids are one parameter, as in `peek.ts`. */
 import { programMailboxOf } from "@toolscope/core/internal/shared/runners"
+import { signalEntryPrefix } from "@toolscope/core/internal/shared/signals"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
@@ -43,6 +44,12 @@ export const selectTicksOfSmallSessions = (
   const rows = sql<TickRow & { readonly session: string }>`
     SELECT session, seq, body FROM toolscope_ticks WHERE ${isAmong(sql, "session", selectSmall)} ORDER BY session, seq`
   return retryTransient(withLongTimeLimit(rows))
+}
+
+export const selectUnbegunWithSignals = (sql: SqlClient): Effect.Effect<ReadonlyArray<string>, SqlError> => {
+  const rows = sql<{ readonly session: string }>`SELECT DISTINCT session FROM toolscope_mail
+    WHERE question LIKE ${`${signalEntryPrefix}%`} AND NOT EXISTS (SELECT 1 FROM toolscope_ticks WHERE session = toolscope_mail.session)`
+  return Effect.map(retryTransient(withLongTimeLimit(rows)), (rows) => rows.map(({ session }) => session))
 }
 
 /** Deletes the sessions that have got no tick and no mail since they were seen. Returns the ids of the others. */

@@ -35,6 +35,8 @@ const jobId = (customer: string, ticket: string): string => `${customer}:${ticke
 const states = {
   Running: "working",
   AwaitsService: "working",
+  AwaitsSignal: "working",
+  AwaitsChildren: "working",
   AwaitsAnswer: "inReview",
   AwaitsOperator: "withOperator",
   Failed: "stopped"

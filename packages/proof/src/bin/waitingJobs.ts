@@ -1,5 +1,5 @@
 /**
- * `npm run proof jobs:waiting -- [--from SEED] [--count N] [--play PROGRAM]` gives generated jobs approvals, long sleeps, downtime, stops
+ * `npm run proof jobs:waiting -- [--from SEED] [--count N] [--play PROGRAM]` gives generated jobs approvals, signals, long sleeps, downtime, stops
  * and retries, and prints each fault with the command that repeats it. The exit code is 1 after any fault.
  */
 import process from "node:process"

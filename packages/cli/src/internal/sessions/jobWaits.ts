@@ -12,6 +12,7 @@ import {
 } from "@toolscope/core/internal/shared/inbox"
 import { isStoredTurn } from "@toolscope/core/internal/shared/repeats"
 import { statusIn, type Tick } from "@toolscope/core/internal/shared/runners"
+import { findAwaitedNow } from "@toolscope/core/internal/shared/signals"
 import { dateOf, type Status, statusOfOpen } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 
@@ -21,12 +22,15 @@ export const waitStatuses = {
   time: { tone: "mark", words: "Waits for a time" },
   operator: { tone: "bad", words: "Waits for an operator" },
   nestedJob: { tone: "mark", words: "Waits for a nested job" },
+  signal: { tone: "mark", words: "Waits for a signal" },
+  child: { tone: "mark", words: "Waits for a child" },
   run: { tone: "mark", words: "Waits for its next run" }
 } as const satisfies Record<string, Status>
 
 export interface JobWait {
   readonly for: keyof typeof waitStatuses
   readonly why: string
+  /** The job to link to: a nested job or a child. */
   readonly nestedJob?: string
 }
 
@@ -39,6 +43,7 @@ export interface JobState {
 }
 
 interface StoredJob {
+  readonly id: string
   readonly ticks: ReadonlyArray<Tick>
   readonly mail: ReadonlyArray<Log.Mail>
   readonly records: Effect.Success<ReturnType<typeof readRecords>>
@@ -71,6 +76,12 @@ const findJobWait = (job: StoredJob): JobWait | undefined => {
     return { for: "run", why: "It has yet to read a reply" }
   if (hasFailedForNow(ticks))
     return { for: "service", why: "A call has failed for now, and its next run tries that again" }
+  const { children, signals, unreadable } = findAwaitedNow(job.id, ticks, mail, job.records)
+  if (unreadable !== undefined) return { for: "operator", why: unreadable }
+  const [firstChild] = children
+  const count = children.length === 1 ? "" : ` ${children.length} children, such as`
+  if (firstChild !== undefined) return { for: "child", why: `It continues after${count}`, nestedJob: firstChild }
+  if (signals.length > 0) return { for: "signal", why: `It continues after the signal ${signals.join(" or ")}` }
   if (rest?.awaits !== undefined) return { for: "nestedJob", why: "It continues after", nestedJob: rest.awaits }
   return wakeAt === undefined ? undefined : { for: "time", why: `It sleeps until ${dateOf(wakeAt)}` }
 }
@@ -79,14 +90,14 @@ const findJobWait = (job: StoredJob): JobWait | undefined => {
 export const readJobState = Effect.fnUntraced(function* (
   log: Log.Log,
   id: string,
-  stored: Omit<StoredJob, "records">
+  stored: Omit<StoredJob, "id" | "records">
 ): Effect.fn.Return<JobState | undefined, Log.LogError> {
   const { mail, ticks } = stored
   const keeper = ticks.findLast((tick) => tick.keeper !== undefined)?.keeper ?? ""
   if (ticks.some(isStoredTurn) || serviceOfKeeper(keeper) !== undefined) return undefined
   const isServed = keeper !== ""
   if (!["open", "died"].includes(statusIn(ticks))) return { isServed, canStop: false, wait: undefined }
-  const wait = findJobWait({ ...stored, records: yield* readRecords(log, id) })
+  const wait = findJobWait({ ...stored, id, records: yield* readRecords(log, id) })
   return { isServed, canStop: !mail.some(isStopMark), wait }
 })
 

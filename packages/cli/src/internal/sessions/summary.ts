@@ -2,7 +2,9 @@
  * The state of a stored session, derived from its log and from whether its process still runs.
  */
 import { type Log, type Report, Session } from "@toolscope/core"
+import { findWakeTime, programKeeperPrefix } from "@toolscope/core/internal/shared/inbox"
 import { mayReportFailure } from "@toolscope/core/internal/shared/reports"
+import type { Tick } from "@toolscope/core/internal/shared/runners"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
@@ -13,7 +15,7 @@ export interface Summary extends SqlLog.StoredSession {
   /**
    * - `running`: a process runs it.
    * - `unfinished`: its process or its job has died, or its runner has given up, so the same command continues it.
-   * - `suspended`: it waits for answers.
+   * - `suspended`: it waits for answers, signals or children, or its runner wakes it after a sleep.
    * - Otherwise the status of its job or, if that job returns a report, of the report.
    */
   readonly state: "running" | "unfinished" | "suspended" | Report.Json["status"]
@@ -26,7 +28,12 @@ export interface Progress {
   readonly runs: ReadonlyArray<Session.StoredRun>
   readonly status: Session.Status
   readonly mayReportFailure: boolean
+  /** Whether it is the job of a `Program` that only sleeps. */
+  readonly isAsleep: boolean
 }
+
+const isSleepingProgram = (ticks: ReadonlyArray<Tick>): boolean =>
+  findWakeTime(ticks) !== undefined && ticks.some(({ keeper }) => keeper?.startsWith(programKeeperPrefix))
 
 export const progressOf = (
   log: Log.Log,
@@ -37,7 +44,8 @@ export const progressOf = (
   return Effect.zipWith(Session.runs(same, id), Session.status(same, id), (runs, status) => ({
     runs,
     status,
-    mayReportFailure: mayReportFailure(ticks)
+    mayReportFailure: mayReportFailure(ticks),
+    isAsleep: isSleepingProgram(ticks as unknown as ReadonlyArray<Tick>)
   }))
 }
 
@@ -52,11 +60,12 @@ export const summaryOf = (log: Log.Log, session: SqlLog.StoredSession): Effect.E
 
 export const stateOf = (
   session: SqlLog.StoredSession,
-  { mayReportFailure, runs, status }: Progress,
+  { isAsleep, mayReportFailure, runs, status }: Progress,
   hasProcess: boolean = isAlive(session)
 ): Summary["state"] => {
   const states = new Set(runs.map(({ state }) => state))
   if (states.has("suspended") && !states.has("unfinished")) return "suspended"
+  if (isAsleep && status === "open" && !hasProcess) return "suspended"
   // between two fan-outs, all runs of a job have ended, but the job has not
   if (states.has("unfinished") || status === "open") return hasProcess ? "running" : "unfinished"
   if (status === "died") return "unfinished"

@@ -48,7 +48,7 @@ export class LogError extends ReasonError<LogRefusal> {
 }
 
 /**
- * Only unanswered questions remain in a session. Answer them, and run the session again.
+ * Only unanswered questions and signals remain in a session. Answer or send them, and run the session again.
  *
  * @category Errors
  * @since 0.1.0
@@ -59,10 +59,18 @@ export class SuspendedError extends Error {
   readonly questions: ReadonlyArray<Question>
   /** When the job can continue without an answer, because a question expires or a handler's pause ends. Milliseconds since 1970. */
   readonly wakeAt: number | undefined
+  /** The names of the signals for which the job waits. */
+  readonly signals: ReadonlyArray<string>
 
-  constructor(questions: ReadonlyArray<Question>, message: string, wakeAt?: number) {
+  constructor(
+    questions: ReadonlyArray<Question>,
+    message: string,
+    wakeAt?: number,
+    signals: ReadonlyArray<string> = []
+  ) {
     super(message)
     this.questions = questions
     this.wakeAt = wakeAt
+    this.signals = signals
   }
 }

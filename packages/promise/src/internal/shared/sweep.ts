@@ -7,6 +7,8 @@ import { checkTools, coreTools } from "../run/fanout.ts"
 import { provideTopLevelServices } from "../run/topLevel.ts"
 import type { RunSessionOptions, SessionContext } from "../run/runTypes.ts"
 
+export { coreSignalOf } from "../durable/jobSignals.ts"
+
 export const makeSweepJob = <A>(
   job: (session: SessionContext) => A | PromiseLike<A>,
   options: { readonly id: string; readonly tools?: RunSessionOptions["tools"] }

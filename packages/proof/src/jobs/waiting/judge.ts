@@ -5,7 +5,8 @@ import { dependsOnDowntime, predict } from "./predict.ts"
 import { count, listNodes, type Program } from "./programs.ts"
 
 export interface Fault {
-  readonly kind: "twice" | "unapproved" | "ignored" | "unstopped" | "booked" | "hang" | "error" | "changed" | "wrong"
+  readonly kind:
+    "twice" | "unapproved" | "ignored" | "unstopped" | "booked" | "swallowed" | "hang" | "error" | "changed" | "wrong"
   readonly detail: string
 }
 
@@ -13,7 +14,7 @@ const faultIf = (kind: Fault["kind"], label: string | undefined, words: string):
   label === undefined ? undefined : { kind, detail: `${label} ${words}` }
 
 /** These rules hold under every mishap. */
-const judgeLedger = (program: Program, { writes, writesBeforeStop, yeses }: Story): Fault | undefined => {
+const judgeLedger = (program: Program, { signals, writes, writesBeforeStop, yeses }: Story): Fault | undefined => {
   const accepted = yeses.flatMap(({ label, refusal }) => (refusal === undefined ? label : []))
   const labelsOf = (...names: ReadonlyArray<string>) =>
     listNodes(program).flatMap(({ label, name }) => (names.includes(name) ? label : []))
@@ -24,8 +25,12 @@ const judgeLedger = (program: Program, { writes, writesBeforeStop, yeses }: Stor
   const unsettled = labelsOf("checkout").find(
     (label) => writes.includes(`${label} booked`) && writes.includes(label) === writes.includes(`${label} released`)
   )
+  const storedTwice = signals.stored.find((label, i) => signals.stored.indexOf(label) !== i)
+  const swallowed = signals.stored.find((label) => writes.includes(label) === signals.unread.includes(label))
   return (
     faultIf("twice", twice, "was written twice") ??
+    faultIf("twice", storedTwice, "was stored twice, although its sender's id was the same") ??
+    faultIf("swallowed", writesBeforeStop === undefined ? swallowed : undefined, "must be either acted on or unread") ??
     faultIf("unapproved", unapproved, "was written without an accepted yes") ??
     faultIf("unstopped", afterStop, "was written after the stop") ??
     faultIf("ignored", ignored, "got a yes that was accepted, and was never written") ??

@@ -2,7 +2,7 @@
  * Plays one job minute by minute, on a log in memory, with the people and the service around it.
  *
  * - **Only what is due runs.** The service runs a job that waits only if `Session.due` lists it, so a missed wake-up is a hang.
- * - **People never sleep.** They answer, stop and retry through the log, also while the service is down.
+ * - **People never sleep.** They answer, send signals, stop and retry through the log, also while the service is down.
  */
 import { Log, Session, SessionError } from "@toolscope/core"
 import { IdSource } from "@toolscope/core/internal/shared/sweep"
@@ -18,7 +18,8 @@ import { makeDice } from "../dice.ts"
 import type { Machine } from "../machine.ts"
 import { connect } from "../play.ts"
 import { Current, Ledger } from "../world.ts"
-import { build, listNodes, type Program } from "./programs.ts"
+import { build, listNodes, OnWait, type Program } from "./programs.ts"
+import { Sender } from "./sender.ts"
 
 /** Times are minutes from the start of the job. */
 export interface Mishaps {
@@ -45,6 +46,8 @@ export interface Story {
   readonly again: End
   readonly writes: ReadonlyArray<string>
   readonly yeses: ReadonlyArray<Yes>
+  /** The signals that were stored, and those of them that the job has left unread. */
+  readonly signals: { readonly stored: ReadonlyArray<string>; readonly unread: ReadonlyArray<string> }
   /** How many writes there were when a stop reported success. */
   readonly writesBeforeStop: number | undefined
   readonly ticks: number
@@ -79,6 +82,7 @@ class Service {
   private readonly seed: number
   private readonly mishaps: Mishaps
   private readonly log: Log.Log
+  private readonly sender: Sender
   private run: Run | undefined
   private runCount = 0
   /** Whether the service's queue holds a request for the job, as it does until a run ends without a passing failure. */
@@ -92,6 +96,7 @@ class Service {
     this.seed = seed
     this.mishaps = mishaps
     this.log = log
+    this.sender = new Sender(program, log, id)
   }
 
   private get nestedJobs(): ReadonlyArray<string> {
@@ -117,6 +122,7 @@ class Service {
       Effect.provide(Logger.layer([])),
       Effect.provideService(Log.Current, log),
       Effect.provideService(Current, { ledger: this.ledger, dice, isAlive, bodies: new Map() }),
+      Effect.provideService(OnWait, (label) => isAlive() && this.sender.noteWait(label)),
       Effect.provideServiceEffect(IdSource, Random.Random),
       Random.withSeed(dice.next())
     )
@@ -147,6 +153,7 @@ class Service {
       const writeCount = this.ledger.writes.length
       if (await this.perform(Session.stop(log, id))) this.writesBeforeStop = writeCount
     }
+    await this.perform(this.sender.sendDue(minute))
     for (const session of [id, ...this.nestedJobs])
       for (const question of await this.perform(Session.questions(this.log, session)))
         await this.answerIfDue(session, question)
@@ -202,6 +209,10 @@ class Service {
     return { _tag: "hang" }
   }
 
+  async readSignals(): Promise<Story["signals"]> {
+    return { stored: this.sender.stored, unread: await this.perform(this.sender.readUnread) }
+  }
+
   async runAgain(): Promise<End> {
     await this.kill()
     const { fiber } = this.start()
@@ -223,5 +234,6 @@ export const play = async (
   const end = await service.playToEnd()
   const { ledger, ticks, writesBeforeStop, yeses } = service
   const again = ["value", "stopped"].includes(end._tag) ? await service.runAgain() : end
-  return { end, again, writes: ledger.writes.map(({ label }) => label), yeses, writesBeforeStop, ticks }
+  const signals = await service.readSignals()
+  return { end, again, signals, writes: ledger.writes.map(({ label }) => label), yeses, writesBeforeStop, ticks }
 }

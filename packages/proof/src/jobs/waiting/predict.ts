@@ -28,6 +28,10 @@ export const predict = (program: Program): Prediction => {
       case "flaky":
       case "sleep":
         return end
+      case "lost":
+        return undefined
+      case "signal":
+      case "early":
       case "write":
       case "declined":
       case "approve":
@@ -60,13 +64,16 @@ export const predict = (program: Program): Prediction => {
   return { value: end?.value, minutes: end?.at ?? 0, writes, hasTie }
 }
 
+/** The leaves that suspend their job until somebody acts. An early signal does not. */
+const asking: ReadonlyArray<Name> = ["approve", "checkout", "signal", "lost"]
+
 /**
  * Whether downtime may change how the job ends. A second wait inside a limit begins only when a process runs the job, so the
  * limit may have passed by then.
  */
 export const dependsOnDowntime = (program: Program): boolean =>
   listNodes(program).some(
-    (node) => ["timeout", "race", "remind"].includes(node.name) && count(node, "sleep", "approve", "checkout") > 1
+    (node) => ["timeout", "race", "remind"].includes(node.name) && count(node, "sleep", ...asking) > 1
   )
 
 /**
@@ -77,14 +84,14 @@ const obeys = (program: Program): boolean =>
   listNodes(program).every((node) => {
     const countNested = (...names: ReadonlyArray<Name>): number =>
       listNodes(node).filter((one) => one.name === "nested" && count(one, ...names) > 0).length
-    if (node.name === "all" || node.name === "remind") return countNested("approve", "checkout") === 0
+    if (node.name === "all" || node.name === "remind") return countNested(...asking) === 0
     return !["timeout", "race"].includes(node.name) || countNested("checkout") === 0
   })
 
-/** Every job has a wait, and no tie. */
+/** Every job has a wait, an end, and no tie. Those of even seeds may have signals. */
 export const generate = (seed: number): Program => {
   for (let draw = 0; ; draw++) {
-    const program = drawProgram(`waiting job ${seed} ${draw}`)
+    const program = drawProgram(`waiting job ${seed} ${draw}`, seed % 2 === 0)
     const { hasTie, minutes } = predict(program)
     if (minutes > 0 && !hasTie && obeys(program)) return program
   }

@@ -1,5 +1,6 @@
 /** Generated jobs that wait. Their text looks like `timeout:60(seq(write,approve:20))`, where the numbers are minutes. */
-import { Attempt, Contract, Fanout, Session, Tool } from "@toolscope/core"
+import { Attempt, Contract, Fanout, Session, Signal, Tool } from "@toolscope/core"
+import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -18,6 +19,12 @@ const arities = {
   approve: 0,
   /** A booking that is undone unless such a write follows. */
   checkout: 0,
+  /** A write after a signal, which comes so many minutes after the job has begun to wait for it. */
+  signal: 0,
+  /** The same after a signal that comes before the job begins. */
+  early: 0,
+  /** A wait for a signal that never comes. */
+  lost: 0,
   timeout: 1,
   /** A race against a sleep. */
   race: 1,
@@ -62,13 +69,14 @@ export const parse = (text: string): Program => {
 }
 
 const leaves: ReadonlyArray<Name> = ["write", "flaky", "declined", "sleep", "approve", "approve", "checkout"]
+const signals: ReadonlyArray<Name> = ["signal", "signal", "signal", "early", "lost"]
 const inner: ReadonlyArray<Name> = ["timeout", "timeout", "race", "remind", "nested", "seq", "seq", "all"]
-const timed: ReadonlyArray<Name> = ["sleep", "approve", "checkout", "timeout", "race", "remind"]
+const timed: ReadonlyArray<Name> = ["sleep", "approve", "checkout", "signal", "timeout", "race", "remind"]
 
-export const drawProgram = (seed: string): Program => {
+export const drawProgram = (seed: string, hasSignals: boolean): Program => {
   const { chance, pick } = makeDice(seed)
   const draw = (label: string, depth: number): Program => {
-    const name = pick(depth === 0 || (depth < 3 && chance(0.6)) ? inner : leaves)
+    const name = pick(depth === 0 || (depth < 3 && chance(0.6)) ? inner : hasSignals ? [...leaves, ...signals] : leaves)
     const minutes = timed.includes(name) ? pick([20, 40, 60, 80, 100]) : 0
     const parts = Array.from({ length: arities[name] }, (_, i) => draw(`${label}.${i}`, depth + 1))
     return { name, minutes, label, parts }
@@ -102,6 +110,14 @@ const Charge = Tool.make("charge", {
   })
 })
 
+export const signalOf = (label: string): Signal.Signal<string> => Signal.make(label, Schema.String)
+
+/** Tells the sender that the job begins to wait for a signal. */
+export const OnWait: Context.Reference<(label: string) => void> = Context.Reference<(label: string) => void>(
+  "@toolscope/proof/OnWait",
+  { defaultValue: () => () => {} }
+)
+
 export const timedOut = "timed out"
 
 /** The value of a leaf is its label. */
@@ -124,6 +140,16 @@ export const build = (program: Program): Work => {
       const pay = Fanout.call(Pay, { label }, { final: true })
       return Effect.as(Fanout.atomic(Effect.andThen(Fanout.call(Book, { label }), pay)), label)
     }
+    case "signal":
+    case "early":
+    case "lost":
+      return Effect.tap(
+        Effect.andThen(
+          OnWait.useSync((tell) => tell(label)),
+          signalOf(label).await
+        ),
+        (value) => write(value)
+      )
     case "timeout":
       return Effect.timeoutOrElse(first, { duration, orElse: () => Effect.succeed(timedOut) })
     case "race": {

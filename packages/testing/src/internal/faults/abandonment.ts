@@ -40,7 +40,7 @@ export const awaitOwnWorkers = Effect.fnUntraced(function* (
   const workers = [...inboxWorkersOf(log)] as ReadonlyArray<Worker>
   const endsAt = world.now + workerLimitMillis
   while (workers.length > 0) {
-    const dueAt = yield* idleTime.nextDueTime
+    const dueAt = yield* idleTime.findNextDueTime()
     if (dueAt > endsAt) break
     idleTime.skipTo(dueAt)
     yield* idleTime.awaitQuietRound

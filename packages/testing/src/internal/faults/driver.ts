@@ -2,14 +2,30 @@
  * The parts that the drivers of all forms share. `Progress` is what the user and the people who answer remember when a
  * process dies.
  */
+import type { Signal } from "@toolscope/core"
 import type { Json, Question } from "@toolscope/core/Format"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import { hasProperty } from "effect/Predicate"
 import type { Finding } from "./error.ts"
+import type { FaultMode } from "./faults.ts"
 import type { Process } from "./process.ts"
 import { inspectValue } from "./trial.ts"
-import type { People } from "./types.ts"
+import type { People, SweptSignal } from "./types.ts"
+
+/** The people, and the senders of signals. */
+export interface Outsiders extends People {
+  readonly signals?: ReadonlyArray<SweptSignal<Signal.Signal<any>>>
+}
+
+/** What a sender remembers of one signal. */
+export interface Delivery extends Required<SweptSignal<Signal.Signal<any>>> {
+  readonly id: string
+  readonly mode: FaultMode | undefined
+  state: "unsent" | "repeats" | "sent"
+  /** When a late signal comes. */
+  dueAt?: number
+}
 
 export interface Progress {
   /** How many messages the user has sent, or how often the client of a reply has sent its request. */
@@ -20,12 +36,13 @@ export interface Progress {
   hasCrashed: boolean
   /** The chats that have yet to get all messages. Those of one round get each message together. */
   chatRounds?: Array<ReadonlyArray<string>>
+  deliveries?: ReadonlyArray<Delivery>
   exit?: Exit.Exit<unknown, unknown>
 }
 
 export interface DriverContext {
   readonly process: Process
-  readonly people: People
+  readonly people: Outsiders
   readonly progress: Progress
 }
 

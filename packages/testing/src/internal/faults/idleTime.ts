@@ -39,13 +39,17 @@ export class IdleTime {
     })
   )
 
-  /** The next time at which an inbox row is due, or `Infinity`. Call this after a quiet round: no worker wants the overdue rows. */
-  readonly nextDueTime: Effect.Effect<number, LogError> = Effect.suspend(() => {
+  /** The next time at which a row of the inbox, or of one session, is due, or `Infinity`. Call this after a quiet round: no worker wants the overdue rows. */
+  findNextDueTime(session?: string): Effect.Effect<number, LogError> {
     const { trial, world } = this.process
     return Effect.map(trial.storage.inboxAndWakeRows, (rows) =>
-      Math.min(...rows.map(({ due }) => due).filter((due) => due > world.now - roundMillis && due < neverMillis))
+      Math.min(
+        ...rows
+          .flatMap(({ due, entry }) => (session === undefined || entry.session === session ? due : []))
+          .filter((due) => due > world.now - roundMillis && due < neverMillis)
+      )
     )
-  })
+  }
 
   /** Moves the clock towards `time`. Call this only while no job runs, whose short sleeps would end late. */
   skipTo(time: number): void {

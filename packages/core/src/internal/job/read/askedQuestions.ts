@@ -7,6 +7,7 @@ import type { Log, LogError } from "../../../Log.ts"
 import type { Question } from "../../../Question.ts"
 import { BoundedCache } from "../../data/boundedCache.ts"
 import type { Tick } from "../../log/encode.ts"
+import { isForPerson } from "../../log/signalMail.ts"
 import type { SessionVersion } from "../../log/store.ts"
 import { hasSameTicks, readVersion } from "../../log/version.ts"
 import { findRestTick } from "../../log/waiting.ts"
@@ -35,7 +36,7 @@ export const readAskedQuestions = Effect.fnUntraced(function* (
   if (remembered !== undefined && hasSameTicks(remembered[0], yield* readVersion(log, session))) return remembered[1]
   cachesByLog.get(log)?.remove(session)
   const snapshot = yield* readAtBookmark(log, session)
-  const questions = snapshot.questions.map(({ question }) => question)
+  const questions = snapshot.questions.map(({ question }) => question).filter(isForPerson)
   const keeper = snapshot.ticks.findLast(({ keeper }) => keeper !== undefined)?.keeper
   const asked = {
     keeper,

@@ -1,0 +1,350 @@
+/** A job waits for signals, which any process with its log sends. */
+import { assert, describe, it } from "@effect/vitest"
+import { Contract, Fanout, Inbox, Log, Plan, Session, Signal, Tool } from "@toolscope/core"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Logger from "effect/Logger"
+import * as Option from "effect/Option"
+import * as Redacted from "effect/Redacted"
+import * as Schema from "effect/Schema"
+import * as TestClock from "effect/testing/TestClock"
+
+const Shipped = Signal.make("shipped", Schema.String)
+const Cancelled = Signal.make("cancelled", Schema.String)
+const id = "order"
+
+const makeJob = <A, E>(code: Effect.Effect<A, E>, log: Log.Log = Log.memory()) => {
+  const run = Session.run(code, { id, log })
+  const send = (signal: Signal.Signal<string>, value: string) => signal.send(log, id, value, { id: value })
+  const unread = Effect.map(Signal.unread(log, id), (signals) => signals.map(({ value }) => value))
+  return { log, run, send, unread, suspend: Effect.flip(run) }
+}
+
+const makeWrite = () => {
+  const lines: Array<string> = []
+  const Write = Tool.make("write", {
+    parameters: Schema.Struct({ line: Schema.String }),
+    contract: Contract.request({ repeat: "natural" }),
+    handler: ({ line }) => Effect.sync(() => void lines.push(line))
+  })
+  return { Write, lines, write: (line: string) => Fanout.call(Write, { line }) }
+}
+
+const defectOf = (exit: Exit.Exit<unknown, unknown>): string =>
+  Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "no defect"
+
+describe("a wait", () => {
+  it.effect("suspends its job, and asks no person", () =>
+    Effect.gen(function* () {
+      const { log, run, send, suspend } = makeJob(Shipped.await)
+      assert.deepInclude(yield* suspend, { _tag: "Suspended", questions: [], signals: ["shipped"] })
+      assert.deepStrictEqual([yield* Session.questions(log, id), (yield* Inbox.list(log)).items], [[], []])
+      const [question] = (yield* Session.runs(log, id))[0]!.report.questions
+      const answer = Session.answer(log, id, question!.id, { entry: "", value: "forged" })
+      assert.nestedPropertyVal(yield* Effect.flip(answer), "reason._tag", "UnknownQuestion")
+      yield* send(Shipped, "parcel")
+      yield* TestClock.adjust("5 seconds")
+      assert.deepStrictEqual(yield* Session.due(log), [id])
+      assert.deepStrictEqual([yield* run, yield* run], ["parcel", "parcel"])
+    })
+  )
+
+  it.effect("takes early signals in the order of their sending, and each id once", () =>
+    Effect.gen(function* () {
+      const values = ["e", "d", "c", "b", "a", "f", "g"]
+      const { run, send, unread } = makeJob(Effect.replicateEffect(Shipped.await, values.length))
+      for (const value of values)
+        assert.deepStrictEqual([yield* send(Shipped, value), yield* send(Shipped, value)], [true, false])
+      assert.deepStrictEqual([yield* run, yield* unread], [values, []])
+    })
+  )
+
+  it.effect("gives parallel waits for one name a signal each", () =>
+    Effect.gen(function* () {
+      const { run, send, suspend } = makeJob(Effect.replicateEffect(Shipped.await, 3, { concurrency: 3 }))
+      yield* send(Shipped, "a")
+      yield* suspend
+      yield* Effect.forEach(["b", "c"], (value) => send(Shipped, value))
+      assert.deepStrictEqual(yield* run, ["a", "b", "c"])
+    })
+  )
+
+  for (const isSuspended of [false, true])
+    it.effect(`lets the older signal win a race, and keeps the other${isSuspended ? ", after a suspension" : ""}`, () =>
+      Effect.gen(function* () {
+        const { run, send, suspend, unread } = makeJob(Effect.race(Shipped.await, Cancelled.await))
+        if (isSuspended) yield* suspend
+        yield* send(Cancelled, "cancellation")
+        yield* send(Shipped, "parcel")
+        assert.deepStrictEqual([yield* run, yield* run, yield* unread], ["cancellation", "cancellation", ["parcel"]])
+      })
+    )
+
+  it.effect("keeps the types and hides the secrets of a value", () =>
+    Effect.gen(function* () {
+      const Signed = Signal.make("signed", Schema.Struct({ at: Schema.Date, pin: Schema.Redacted(Schema.String) }))
+      const { log, run } = makeJob(Signed.await)
+      yield* Signed.send(log, id, { at: new Date(7), pin: Redacted.make("hunter2") }, { id: "1" })
+      for (const { at, pin } of [yield* run, yield* run])
+        assert.deepStrictEqual([at.getTime(), Redacted.value(pin)], [7, "hunter2"])
+      assert.notInclude(JSON.stringify([yield* Session.runs(log, id), yield* Session.journal(log, id)]), "hunter2")
+    })
+  )
+
+  it.effect("dies outside a job, and in a handler that may have written", () =>
+    Effect.gen(function* () {
+      assert.include(defectOf(yield* Effect.exit(Shipped.await)), "only a job has a mailbox")
+      const Order = Tool.make("order", { contract: Contract.request(), handler: () => Effect.asVoid(Shipped.await) })
+      assert.include(defectOf(yield* Effect.exit(makeJob(Fanout.call(Order)).run)), "Make a Tool.composite")
+    })
+  )
+
+  it.effect("raises the format, which an earlier release refuses", () =>
+    Effect.gen(function* () {
+      const { log, suspend } = makeJob(Shipped.await)
+      yield* suspend
+      assert.include(
+        (yield* log.read(id)).map((tick) => Object(tick).format),
+        6
+      )
+    })
+  )
+})
+
+describe("a timeout", () => {
+  const withinADay = Effect.timeoutOption(Shipped.await, "1 day")
+
+  it.effect("loses to a signal that came in time, however late the job runs", () =>
+    Effect.gen(function* () {
+      const { run, send, suspend } = makeJob(withinADay)
+      yield* suspend
+      yield* TestClock.adjust("23 hours")
+      yield* send(Shipped, "parcel")
+      yield* TestClock.adjust("9 days")
+      assert.deepStrictEqual(yield* run, Option.some("parcel"))
+    })
+  )
+
+  it.effect("beats a later signal, and leaves it to the next wait", () =>
+    Effect.gen(function* () {
+      const { run, send, suspend } = makeJob(Effect.zip(withinADay, Shipped.await))
+      yield* suspend
+      yield* TestClock.adjust("25 hours")
+      yield* send(Shipped, "parcel")
+      assert.deepStrictEqual(yield* run, [Option.none(), "parcel"])
+    })
+  )
+
+  it.effect("loses to a signal from another process that a busy job has not polled yet", () =>
+    Effect.gen(function* () {
+      const work = Session.step("work", Effect.sleep("1 minute"), { success: Schema.Void })
+      const { log, run } = makeJob(Effect.zip(Effect.timeoutOption(Shipped.await, 500), work, { concurrent: true }))
+      const running = yield* Effect.forkChild(run)
+      yield* TestClock.adjust(400)
+      yield* Shipped.send({ ...log }, id, "parcel", { id: "1" })
+      yield* TestClock.adjust("1 minute")
+      assert.deepStrictEqual((yield* Fiber.join(running))[0], Option.some("parcel"))
+    })
+  )
+})
+
+describe("a lost race", () => {
+  /** Each flush takes ten milliseconds, so the rival can end at each stage of the signal's way to the code. */
+  const slowLog = (): Log.Log => {
+    const log = Log.memory()
+    const open = (session: string) =>
+      Effect.map(log.open(session), (opened) => ({ ...opened, flush: Effect.andThen(Effect.sleep(10), opened.flush) }))
+    return { ...log, open }
+  }
+
+  it.effect("takes no signal, however close it was", () =>
+    Effect.gen(function* () {
+      const winners = new Set<string>()
+      for (let rivalMillis = 80; rivalMillis <= 130; rivalMillis += 3) {
+        const rival = Session.step("rival", Effect.as(Effect.sleep(rivalMillis), "rival"), { success: Schema.String })
+        const code = Effect.flatMap(Effect.race(Shipped.await, rival), (winner) =>
+          Effect.zip(Effect.succeed(winner), winner === "rival" ? Shipped.await : Effect.succeed(winner))
+        )
+        const { run, send, unread } = makeJob(code, slowLog())
+        const running = yield* Effect.forkChild(Effect.zip(run, run))
+        yield* TestClock.adjust(105)
+        yield* send(Shipped, "parcel")
+        for (let steps = 0; steps < 40; steps++) yield* TestClock.adjust(10)
+        const [first, replay] = yield* Fiber.join(running)
+        assert.deepStrictEqual([first[1], replay, yield* unread], ["parcel", first, []])
+        winners.add(first[0])
+      }
+      assert.sameMembers([...winners], ["rival", "parcel"])
+    })
+  )
+})
+
+describe("a tool", () => {
+  const makeTool = (wait: (file: string) => Effect.Effect<string>) => {
+    const { Write, lines, write } = makeWrite()
+    const tool = Tool.composite("transcribe", {
+      parameters: Schema.Struct({ file: Schema.String }),
+      success: Schema.String,
+      tools: [Write],
+      handler: ({ file }) => Effect.andThen(Effect.orDie(write(file)), wait(file))
+    })
+    return { lines, tool }
+  }
+
+  it.effect("orders once, and gets its own result by signal", () =>
+    Effect.gen(function* () {
+      const Done = (file: string) => Signal.make(`done ${file}`, Schema.String)
+      const { lines, tool } = makeTool((file) => Done(file).await)
+      const { run, send, suspend } = makeJob(Fanout.run(Plan.all(["a", "b"].map((file) => Plan.call(tool, { file })))))
+      assert.deepInclude(yield* suspend, { signals: ["done a", "done b"] })
+      yield* send(Done("b"), "B")
+      assert.deepInclude(yield* suspend, { signals: ["done a"] })
+      yield* send(Done("a"), "A")
+      assert.deepStrictEqual(
+        [yield* run, lines],
+        [
+          ["A", "B"],
+          ["a", "b"]
+        ]
+      )
+    })
+  )
+
+  it.effect("races signals, and awaits several at once", () =>
+    Effect.gen(function* () {
+      const both = Effect.zip(Shipped.await, Cancelled.await, { concurrent: true })
+      const { tool } = makeTool(() => Effect.map(Effect.zip(Effect.race(Shipped.await, Cancelled.await), both), String))
+      const { run, send, suspend } = makeJob(Fanout.call(tool, { file: "a" }))
+      yield* suspend
+      yield* send(Cancelled, "1")
+      yield* suspend
+      yield* send(Cancelled, "3")
+      yield* send(Shipped, "2")
+      assert.strictEqual(yield* run, "1,2,3")
+    })
+  )
+})
+
+describe("a crash", () => {
+  it.effect("at any tick loses no signal, and repeats none", () =>
+    Effect.gen(function* () {
+      for (let hasCrashed = true, tickCount = 1; hasCrashed; tickCount++) {
+        const log = Log.memory()
+        // from this tick on, the process reaches its log no more
+        let ticksLeft = tickCount
+        const lost = new Log.LogError({ reason: new Log.Unavailable({ cause: "killed" }) })
+        const unlessDead = <A>(effect: Effect.Effect<A, Log.LogError>) =>
+          Effect.suspend(() => (ticksLeft > 0 ? effect : Effect.fail(lost)))
+        const open = (session: string) =>
+          Effect.map(log.open(session), (opened): Log.Opened => ({
+            ...opened,
+            append: (tick) => (ticksLeft-- > 0 ? opened.append(tick) : undefined),
+            flush: unlessDead(opened.flush),
+            drop: (mail, isUsed) => unlessDead(opened.drop(mail, isUsed))
+          }))
+        const { tool } = { tool: Plan.effect(Shipped.await, Contract.readOnly) }
+        const code = Effect.all([
+          Effect.race(Cancelled.await, Shipped.await),
+          Fanout.run(tool),
+          Cancelled.await,
+          Shipped.await
+        ])
+        const { run, send, unread } = makeJob(code, log)
+        for (const value of ["1", "2", "4"]) yield* send(Shipped, value)
+        yield* send(Cancelled, "3")
+        hasCrashed = Exit.isFailure(yield* Effect.exit(makeJob(code, { ...log, open }).run))
+        assert.deepStrictEqual([yield* run, yield* unread], [["1", "2", "3", "4"], []], `after ${tickCount} ticks`)
+      }
+    })
+  )
+})
+
+describe("a sender", () => {
+  it.effect("learns where its value is wrong, and stores nothing", () =>
+    Effect.gen(function* () {
+      const Paid = Signal.make("paid", Schema.Struct({ items: Schema.Array(Schema.Int) }))
+      const { log, unread } = makeJob(Effect.void)
+      const error = yield* Effect.flip(Paid.send(log, id, { items: [1, 2.5] }, { id: "1" }))
+      assert.match(error.message, /signal "paid" does not reach job order: .* \/items\/1: Expected an integer/)
+      assert.deepStrictEqual(yield* unread, [])
+      assert.include(defectOf(yield* Effect.exit(Paid.send(log, id, { items: [] }, undefined as never))), "{ id }")
+      assert.throws(() => Signal.make("toolscope/child", Schema.String), "does not begin with")
+    })
+  )
+
+  it.effect("learns that the job has ended, and can always repeat", () =>
+    Effect.gen(function* () {
+      const { run, send, unread } = makeJob(Shipped.await)
+      yield* Effect.forEach(["read", "missed"], (value) => send(Shipped, value))
+      yield* run
+      assert.deepNestedInclude(yield* Effect.flip(send(Shipped, "late")), {
+        "reason._tag": "JobEnded",
+        "reason.as": "succeeded"
+      })
+      const repeated = yield* Effect.forEach(["read", "missed", "late"], (value) => send(Shipped, value))
+      assert.deepStrictEqual(
+        [repeated, yield* unread],
+        [
+          [false, false, false],
+          ["missed", "late"]
+        ]
+      )
+    })
+  )
+
+  it.effect("learns of a stop before the job has run again", () =>
+    Effect.gen(function* () {
+      const { log, send, suspend } = makeJob(Shipped.await)
+      yield* suspend
+      yield* Session.stop(log, id)
+      assert.nestedPropertyVal(yield* Effect.flip(send(Shipped, "late")), "reason.as", "stopped")
+      assert.propertyVal(yield* suspend, "_tag", "Stopped")
+    })
+  )
+
+  it.effect("is refused beyond the limits, unless it repeats itself", () =>
+    Effect.gen(function* () {
+      const { log, send, suspend } = makeJob(Effect.andThen(Cancelled.await, Cancelled.await))
+      const large = Shipped.send(log, id, "ü".repeat(33_000), { id: "large" })
+      assert.nestedPropertyVal(yield* Effect.flip(large), "reason._tag", "TooLarge")
+      yield* send(Cancelled, "taken")
+      yield* suspend
+      for (let count = 0; count < 1_000; count++) yield* send(Shipped, `${count}`)
+      assert.nestedPropertyVal(yield* Effect.flip(send(Shipped, "more")), "reason._tag", "TooMany")
+      assert.deepStrictEqual([yield* send(Shipped, "7"), yield* send(Cancelled, "taken")], [false, false])
+    })
+  )
+})
+
+describe("a signal that the job cannot read", () => {
+  const Strict = Signal.make("shipped", Schema.String.check(Schema.isPattern(/^P/)))
+  const quietly = Effect.provide(Logger.layer([]))
+
+  it.effect("reaches a person once, and is read after the schema is mended", () =>
+    Effect.gen(function* () {
+      const { log, send, suspend, unread } = makeJob(Strict.await)
+      yield* send(Shipped, "parcel")
+      yield* Effect.replicateEffect(suspend, 2)
+      yield* TestClock.adjust("1 minute")
+      const { items } = yield* Inbox.list(log)
+      assert.deepStrictEqual([items.length, yield* unread, yield* Session.due(log)], [1, ["parcel"], []])
+      assert.deepInclude(items[0], {
+        owner: "person",
+        why: 'its job cannot read the signal "shipped" with the id "parcel"'
+      })
+      assert.strictEqual(yield* makeJob(Shipped.await, log).run, "parcel")
+      assert.deepStrictEqual((yield* Inbox.list(log)).items, [])
+    }).pipe(quietly)
+  )
+
+  it.effect("stays listed after the job has taken the next one", () =>
+    Effect.gen(function* () {
+      const { log, run, send, unread } = makeJob(Strict.await)
+      yield* Effect.forEach(["first", "second", "P3"], (value) => send(Shipped, value))
+      assert.deepStrictEqual([yield* run, yield* unread], ["P3", ["first", "second"]])
+      assert.lengthOf((yield* Inbox.list(log)).items, 2)
+    }).pipe(quietly)
+  )
+})

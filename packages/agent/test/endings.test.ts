@@ -59,8 +59,9 @@ const endOf = (layer: Layer.Layer<LanguageModel.LanguageModel>, tools = counted(
 
 describe("the calls of an answer", () => {
   for (const [finish, runs] of [
-    ["other", 1],
-    ["unknown", 1],
+    ["other", 0],
+    ["unknown", 0],
+    ["stop", 1],
     ["length", 0],
     ["content-filter", 0],
     ["error", 0]
@@ -73,10 +74,10 @@ describe("the calls of an answer", () => {
       })
     )
 
-  it.effect("are not repaired if they end too early and the finish reason says nothing", () =>
+  it.effect("are not repaired if they end too early, and their answer was cut off", () =>
     Effect.gen(function* () {
       const { ran, tools } = counted()
-      const model = ScriptedModel.layer([{ calls: [{ call: "look", params: '{"a":' }], finish: "other" }, "Done."])
+      const model = ScriptedModel.layer([{ calls: [{ call: "look", params: '{"a":' }], finish: "length" }, "Done."])
       yield* Effect.provide(Agent.run({ prompt: "go", tools, repair: () => ({}) }), model)
       assert.lengthOf(ran, 0)
     })

@@ -9,7 +9,8 @@ import { Effect, Layer, Logger, Redacted } from "effect"
 import * as FetchHttpClient from "effect/http/FetchHttpClient"
 
 /** The message of the model with its usage, or a refusal. */
-export type Reply = { readonly message: object; readonly usage?: object; readonly model?: string } | Response
+export type Reply =
+  { readonly message: object; readonly usage?: object; readonly model?: string; readonly finish?: object } | Response
 
 export const says = (content: string, usage?: object): Reply => ({ message: { content }, ...(usage && { usage }) })
 
@@ -43,14 +44,14 @@ const responseOf = (reply: Reply, isStream: boolean): Response => {
   if (reply instanceof Response) return reply
   const { message, model = "m", usage = { prompt_tokens: 10, completion_tokens: 5, total_tokens: 15 } } = reply
   const common = { id: "r", created: 1, model, system_fingerprint: "f" }
-  const finish_reason = "tool_calls" in message ? "tool_calls" : "stop"
+  const finish = { finish_reason: "tool_calls" in message ? "tool_calls" : "stop", ...reply.finish }
   if (!isStream) {
-    const choices = [{ index: 0, message: { role: "assistant", ...message }, finish_reason }]
+    const choices = [{ index: 0, message: { role: "assistant", ...message }, ...finish }]
     return Response.json({ ...common, object: "chat.completion", choices, usage })
   }
   const chunks = [
     { choices: [{ index: 0, delta: message, finish_reason: null }] },
-    { choices: [{ index: 0, delta: {}, finish_reason }], usage }
+    { choices: [{ index: 0, delta: {}, ...finish }], usage }
   ].map((fields) => `data: ${JSON.stringify({ ...common, object: "chat.completion.chunk", ...fields })}\n\n`)
   return new Response(`${chunks.join("")}data: [DONE]\n\n`, { headers: { "content-type": "text/event-stream" } })
 }

@@ -166,6 +166,10 @@ export class CallCollector {
     return [...endedWrites, ...listUnended(this.approvedCalls, true), ...listUnended(this.listWrites(), false)]
   }
 
+  listRequestedApprovals(): ReadonlyArray<string> {
+    return this.callParts.flatMap((part) => (part.type === "tool-approval-request" ? part.approvalId : []))
+  }
+
   /** The calls of the response that may write, and need no approval first. */
   private listWrites(): ReadonlyArray<CollectedCall> {
     if (this.request.disableToolCallResolution === true) return []

@@ -7,6 +7,7 @@
 import type { Prompt } from "../../effectAi.ts"
 import { countMessagesAfter, memoKeyOf, type HistoryCall } from "./history.ts"
 import type { MergedMemos, StoppedCall } from "./memo.ts"
+import { isKnownUnused } from "./openApprovals.ts"
 
 export interface OpenCallFacts {
   readonly prompt: Prompt.Prompt
@@ -43,9 +44,9 @@ const shouldActOnDecision = (
   if (decision === undefined) return false
   const { approvalId, approved } = decision.part
   if (memos === undefined || !approved) return true
-  // The model has responded since the approval, so the approval is stale. This test needs no memo, and so holds after
-  // memos expire.
-  if (countMessagesAfter(prompt, decision.messageIndex, "assistant") > 0) return false
+  const hasModelAnswered = countMessagesAfter(prompt, decision.messageIndex, "assistant") > 0
+  // An earlier reply may then have used the approval, unless the memos rule that out, or this loop has just used it.
+  if (hasModelAnswered && !isKnownUnused(memos, approvalId)) return hasResultOf(approvalId, call.id)
   const userMessagesSinceApproval = countMessagesAfter(prompt, decision.messageIndex, "user")
   const stoppedAttempts = stoppedCalls.filter(({ approval }) => approval?.id === approvalId)
   // The user has written again since a reply with this approval was stopped.

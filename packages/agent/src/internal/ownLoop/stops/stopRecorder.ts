@@ -26,6 +26,7 @@ import type { GenerationEnding, AddEndingFinalizer } from "./ending.ts"
 import { lacksResult, listHistoryCalls } from "./history.ts"
 import type { MergedMemos } from "./memo.ts"
 import { Memos } from "./memos.ts"
+import { makeApprovalNote } from "./openApprovals.ts"
 import { describeCalls, describeInterruptedApprovals, type MadeCall } from "./stoppedCalls.ts"
 
 /** Absent without `rememberStops`. */
@@ -38,6 +39,8 @@ interface TrackedGeneration {
   readonly hasTools: boolean
   /** Returns `undefined` until the generation has chosen the approved calls that it runs. */
   readonly listMadeCalls: () => ReadonlyArray<MadeCall> | undefined
+  /** The ids of the approvals that its response asks for. */
+  readonly listRequestedApprovals: () => ReadonlyArray<string>
 }
 
 interface RunningGeneration extends TrackedGeneration {
@@ -78,7 +81,11 @@ export class StopRecorder {
       if (!haveEarlierEnded || mayBeIncomplete) return { ...(yield* memos.loadMemos()), mayBeIncomplete: true }
       if (generation.hasTools && blindStopIds.length > 0)
         yield* memos.saveMemo({
-          calls: describeInterruptedApprovals(generation.prompt, yield* Clock.currentTimeMillis),
+          calls: describeInterruptedApprovals(
+            generation.prompt,
+            yield* memos.loadMemos(),
+            yield* Clock.currentTimeMillis
+          ),
           settles: blindStopIds
         })
       return yield* memos.loadMemos()
@@ -130,15 +137,21 @@ export class StopRecorder {
 
   private concludeGeneration(
     memos: Memos,
-    { hasTools, listMadeCalls, prompt }: TrackedGeneration,
+    { hasTools, listMadeCalls, listRequestedApprovals, prompt }: TrackedGeneration,
     ending: GenerationEnding
   ): Effect.Effect<void> {
     return Effect.flatMap(Clock.currentTimeMillis, (time) => {
       const madeCalls = listMadeCalls()
       this.hasSeenHistory ||= hasTools
       const callsToRemember = madeCalls?.filter(({ end }) => end !== undefined || ending !== "ended") ?? []
-      memos.addCalls(describeCalls(prompt, callsToRemember, time))
-      return ending === "ended" ? Effect.void : memos.flushCalls(hasTools && madeCalls === undefined)
+      const describedCalls = describeCalls(prompt, callsToRemember, time)
+      memos.addCalls(describedCalls)
+      if (ending !== "ended") return memos.flushCalls(hasTools && madeCalls === undefined)
+      const notes = [
+        ...listRequestedApprovals().map((id) => makeApprovalNote("requested", id, time)),
+        ...describedCalls.flatMap(({ approval }) => (approval ? makeApprovalNote("used", approval.id, time) : []))
+      ]
+      return notes.length === 0 ? Effect.void : memos.saveMemo({ calls: notes })
     })
   }
 }

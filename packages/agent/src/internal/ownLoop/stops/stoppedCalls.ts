@@ -10,7 +10,8 @@ import { truncateQuote } from "../../turn/truncateQuote.ts"
 import type { CollectedCall } from "../decodeTurn.ts"
 import type { EndedWrite } from "../turnResults.ts"
 import { countMessagesAfter, lacksResult, memoKeyOf, listHistoryCalls } from "./history.ts"
-import type { StoppedCall } from "./memo.ts"
+import type { MergedMemos, StoppedCall } from "./memo.ts"
+import { isKnownUnused } from "./openApprovals.ts"
 
 export interface MadeCall {
   readonly call: CollectedCall
@@ -55,9 +56,13 @@ export const describeCalls = (
 
 /**
  * The approved calls that a blind stop (one before we saw the history) may have cut off: a message of the user follows
- * their approval, and none of the model.
+ * their approval, and no earlier reply may have used it.
  */
-export const describeInterruptedApprovals = (prompt: Prompt.Prompt, time: number): ReadonlyArray<StoppedCall> =>
+export const describeInterruptedApprovals = (
+  prompt: Prompt.Prompt,
+  memos: MergedMemos,
+  time: number
+): ReadonlyArray<StoppedCall> =>
   listHistoryCalls(prompt)
     .filter(lacksResult)
     .flatMap((historyCall) => {
@@ -65,7 +70,7 @@ export const describeInterruptedApprovals = (prompt: Prompt.Prompt, time: number
       const { messageIndex, part } = historyCall.decision
       const mayBeInterrupted =
         countMessagesAfter(prompt, messageIndex, "user") > 0 &&
-        countMessagesAfter(prompt, messageIndex, "assistant") === 0
+        (countMessagesAfter(prompt, messageIndex, "assistant") === 0 || isKnownUnused(memos, part.approvalId))
       const approval = { id: part.approvalId, messages: 0 }
       return mayBeInterrupted
         ? { key: memoKeyOf(historyCall), name: historyCall.call.name, time, at: messageIndex, approval }

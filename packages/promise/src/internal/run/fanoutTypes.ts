@@ -68,6 +68,15 @@ export interface FanoutOptions {
 export interface InsideOptions extends FanoutOptions {
   /** Default: the run id of the caller, followed by the path and the number of its attempt. */
   readonly runId?: string
+  /**
+   * Says that the plan releases something, so that it runs even after the handler was stopped, within `drain`. Pass it in a `finally`.
+   *
+   * By default, a plan runs after a stop only if the handler has written before, an earlier `fanout` has thrown the stop, and the plan
+   * calls only reads and idempotent tools that the stop has not cut off. A `catch` can meet those conditions too: pass `false` there.
+   *
+   * @since 0.14.0
+   */
+  readonly cleanup?: boolean
 }
 
 /**

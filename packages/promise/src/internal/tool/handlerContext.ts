@@ -5,16 +5,18 @@ import * as Attempt from "@toolscope/core/Attempt"
 import type { PromiseCommitOptions, PromiseContext } from "@toolscope/core/Tool"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { checkDuration, checkFunction, checkOptions, checkOptionalString, usageError } from "../arguments.ts"
+import { checkDuration, checkFunction, checkOptions, checkOptionalString, mustBe, usageError } from "../arguments.ts"
 import { type Operation, currentOperation, currentScope, runInOperation } from "../asyncContext.ts"
+import { listToolsOfPlan } from "../plan/planTools.ts"
 import { allowUnawaited } from "../promises.ts"
 import { checkAtomic, makeAtomicScope, enclosingScopeServices, valueOrThrow } from "../run/atomic.ts"
 import type { Atomic } from "../run/atomicTypes.ts"
-import { checkFanout, fanoutOptionNames, isTurnOfAdapter, startPlan } from "../run/fanout.ts"
+import { checkFanout, fanoutOptionNames, isTurnOfAdapter, mergeTools, startPlan, Tools } from "../run/fanout.ts"
 import type { FanoutInside, InsideOptions } from "../run/fanoutTypes.ts"
 import { rejectInScope } from "../run/runError.ts"
+import { CleanupDetector, runAsCleanup } from "./cleanup.ts"
 
-const childRunOptionNames = [...fanoutOptionNames, "runId"]
+const childRunOptionNames = [...fanoutOptionNames, "runId", "cleanup"]
 
 /**
  * Throws inside a commit of a stored run. A replay skips finished commits, with their undos and probes, so a later request
@@ -80,9 +82,9 @@ export const makeAtomic =
     return valueOrThrow(exit)
   }
 
-export const makeFanout =
-  (context: PromiseContext): FanoutInside =>
-  (plan: unknown, options: InsideOptions = {}): Promise<any> => {
+export const makeFanout = (context: PromiseContext): FanoutInside => {
+  let cleanupDetector: CleanupDetector | undefined
+  return (plan: unknown, options: InsideOptions = {}): Promise<any> => {
     const { attempt, call, runId, signal } = context
     let services: Context.Context<never>
     try {
@@ -94,18 +96,27 @@ export const makeFanout =
     // The id for the report of a refused plan: the caller's run, its path unless that is the root, and its attempt.
     const refusedRunId = options.runId ?? `${runId}${call === "/" ? "" : call}@${attempt}`
     const runToReport = Effect.scoped(Effect.flatten(startPlan(plan, options, refusedRunId)))
-    const running = Effect.runPromiseWith(services)(runToReport).then((report) => {
-      // If the handler has been told to stop, throw the reason, as `commit()` does. It might otherwise return the report
-      // as its answer.
-      const isUndecided = report.status === "interrupted" || report.status === "suspended"
-      if (isUndecided && signal.aborted) throw signal.reason as Error
-      return report
-    })
+    const detector = (cleanupDetector ??= new CleanupDetector())
+    const listTools = () => mergeTools(Context.get(services, Tools), options.tools ?? listToolsOfPlan(plan))
+    const isCleanup = options.cleanup ?? detector.isLikelyRelease(plan, listTools)
+    const running = Effect.runPromiseWith(services)(isCleanup ? runAsCleanup(runToReport) : runToReport).then(
+      (report) => {
+        // If the handler has been told to stop, throw the reason, as `commit()` does. It might otherwise return the report
+        // as its answer.
+        const isUndecided = report.status === "interrupted" || report.status === "suspended"
+        detector.recordReport(report, /* hasThrownStop */ report.status === "interrupted" && signal.aborted)
+        if (isUndecided && signal.aborted) throw signal.reason as Error
+        return report
+      }
+    )
     return allowUnawaited(isTurnOfAdapter(options) ? running : rejectInScope(running))
   }
+}
 
 const checkChildRunOptions = (options: InsideOptions): void => {
   checkOptions("fanout()", options, childRunOptionNames)
   checkFanout("fanout()", options)
   checkOptionalString("fanout()", "runId", options.runId)
+  if (![undefined, true, false].includes(options.cleanup))
+    throw mustBe("fanout()", "cleanup", "true or false", options.cleanup)
 }

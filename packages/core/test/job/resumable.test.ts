@@ -175,3 +175,16 @@ it.effect("Session.run continues a session of 0.5, which could not store its own
     assert.include(refusal.message, "it began without an owner")
   })
 )
+
+it.effect("takes over a running job with ifRunning, as a test of a crash does", () =>
+  Effect.gen(function* () {
+    let reads = 0
+    const Read = Tool.make("read", {
+      contract: Contract.readOnly,
+      handler: () => (++reads === 1 ? Effect.never : Effect.succeed("found"))
+    })
+    yield* Effect.forkChild(Session.resumable(Fanout.call(Read), "job"))
+    yield* untilQuiet
+    assert.strictEqual(yield* Session.resumable(Fanout.call(Read), "job", { ifRunning: "takeOver" }), "found")
+  }).pipe(Effect.provide(Log.layerMemory), inTime)
+)

@@ -6,18 +6,20 @@
 import * as Decision from "../../decision/decision.ts"
 import { isPause } from "../../engine/job/state/places.ts"
 import { placeOfKey } from "../../engine/job/state/replayOrder.ts"
-import type { ReplayPosition, Tick } from "../../log/encode.ts"
+import type { Part, ReplayPosition, Tick } from "../../log/encode.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { noParent } from "../../plan/node.ts"
 import type { Event, Note, Over } from "../../run/event.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { History, listCallChain, type StoredCall, storedCallAt, type StoredRun } from "../read/storedCalls.ts"
 
-/** A call that has failed by itself, or the first call that a missed deadline has stopped. */
+/** A call that has failed by itself, or the first call that a missed deadline or an `Effect.timeout` has stopped. */
 export interface Failure extends StoredCall {
   readonly mayPass: Over["mayPass"]
-  /** The end that the call's policies have seen. Absent for a deadline. */
+  /** The end that the call's policies have seen. Absent for a deadline and a timeout. */
   readonly end: Over | undefined
+  /** The job's own code has given the call up after a sleep, as `Effect.timeout` does. */
+  readonly isTimedOutByJob?: true
   /** The ticks at which a retry could begin, best first. */
   readonly starts: ReadonlyArray<number>
 }
@@ -37,6 +39,9 @@ export const mayWrite = ({ spec: { contract } }: CallFacts): boolean =>
   contract.effect !== "none" && contract.composite !== true
 
 export const wasStopped = ({ stop }: CallFacts): boolean => stop !== undefined && stop.timeout === undefined
+
+export const endsSleep = (part: Part): boolean =>
+  isPause({ place: part.run }) && eventsOf(part).some((event) => event.type === "ended" && event.result === "success")
 
 const hasSucceeded = ({ run }: StoredRun): boolean => Decision.decision(run.decisionState, rootNode) === "succeeded"
 
@@ -89,6 +94,7 @@ export class Failures {
         eventsOf(part).flatMap((event): Failure | [] => {
           if (isPause({ place: part.run })) return []
           if (event.type === "deadline") return this.describeDeadline(this.history.at(part.run), seq) ?? []
+          if (event.type === "abandoned") return this.describeTimeout(this.history.at(part.run), seq) ?? []
           if (!isEnd(event) || event.result !== "failure") return []
           const stored = storedCallAt(this.history.at(part.run), event.node)
           if (wasStopped(stored.call) || this.passesFailureOn(stored.call)) return []
@@ -139,11 +145,27 @@ export class Failures {
   private describeDeadline(storedRun: StoredRun, seq: number): Failure | undefined {
     const call = storedRun.run.calls.values().find(({ stop }) => stop?.reason.source === "deadline")
     if (call === undefined) return undefined
-    // A retry has the time that was left at the last tick that stays. So go back over all ticks that concern only reads.
+    return { storedRun, call, mayPass: "later", end: undefined, starts: this.listStartsBefore(seq, storedRun) }
+  }
+
+  /** The log shows an `Effect.timeout` as the end of a sleep, after which the job abandons a run, and begins no other. */
+  private describeTimeout(storedRun: StoredRun, abandonedAt: number): Failure | undefined {
+    const calls = [...storedRun.run.calls.values()]
+    const call = calls.find(wasStopped)
+    if (call === undefined || storedRun.caller !== undefined || calls.some(mayWrite)) return undefined
+    const sleepEndedAt = this.ticks.findLastIndex(({ parts, seq }) => seq <= abandonedAt && parts.some(endsSleep))
+    const hasBegunRunSince = this.runsOf().some((run) => firstSeqOf(run) >= sleepEndedAt)
+    if (sleepEndedAt < this.firstSeq || hasBegunRunSince) return undefined
+    const starts = this.listStartsBefore(sleepEndedAt, storedRun).slice(0, 1)
+    return { storedRun, call, mayPass: undefined, end: undefined, isTimedOutByJob: true, starts }
+  }
+
+  /** A retry has the time that was left at the last tick that stays. So go back over all ticks that concern only reads. */
+  private listStartsBefore(elapsedAt: number, storedRun: StoredRun): ReadonlyArray<number> {
     const lastKept = this.ticks.findLastIndex(
-      (tick) => tick.seq < seq && (tick.seq === firstSeqOf(storedRun) || this.mustStay(tick))
+      (tick) => tick.seq < elapsedAt && (tick.seq === firstSeqOf(storedRun) || this.mustStay(tick))
     )
-    return { storedRun, call, mayPass: "later", end: undefined, starts: [...new Set([lastKept + 1, seq])] }
+    return [...new Set([lastKept + 1, elapsedAt])]
   }
 
   private mustStay({ input, parts, retry }: Tick): boolean {

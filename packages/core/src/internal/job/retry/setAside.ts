@@ -21,7 +21,7 @@ import type { CallFacts } from "../../run/facts.ts"
 import { entryId } from "../../run/looseEnds.ts"
 import { History, type StoredCall, storedCallAt } from "../read/storedCalls.ts"
 import { replayPart } from "../recovery/recovery.ts"
-import { type Failures, isAboutQuestion, isEnd, isFailedCommit, mayWrite, wasStopped } from "./failures.ts"
+import { endsSleep, type Failures, isAboutQuestion, isEnd, isFailedCommit, mayWrite, wasStopped } from "./failures.ts"
 import { listUnawareTicks } from "./unawareTicks.ts"
 
 /**
@@ -119,9 +119,6 @@ const findFailedCommit = ({ firstSeq }: Failures, { call, storedRun }: LateCall)
     eventsOf(part).some((event) => isOfLastAttempt(event) && isFailedCommit(event))
   return storedRun.parts.find((part) => part.seq >= firstSeq && hasFailedCommit(part))?.seq
 }
-
-const endsSleep = (part: Part): boolean =>
-  isPause({ place: part.run }) && eventsOf(part).some((event) => event.type === "ended" && event.result === "success")
 
 const listLateCalls = ({ history, ticks }: Failures, cut: Cut): Result.Result<ReadonlyArray<LateCall>, string> => {
   const lateTicks = ticks

@@ -34,3 +34,14 @@ it("an identity counts as the tool's schema parses it", async () => {
     )
   assert.strictEqual(charges, 1)
 })
+
+it("checks an identity against a JSON Schema that the framework may not check", async () => {
+  await using log = await openLog()
+  const turns = new Turns("loop", { contracts, log })
+  const $defs = { Order: { anyOf: [{ type: "STRING", pattern: "^[1-9]\\d*$" }, { const: "next" }] } }
+  turns.describe("pay", { parameters: () => ({ properties: { order: { $ref: "#/$defs/Order" } }, $defs }) })
+  const paid: Array<unknown> = []
+  for (const order of ["#7", 7, "7", "next"])
+    await turns.join(paying({ input: { order }, run: async () => paid.push(order) }))
+  assert.deepStrictEqual(paid, ["7", "next"])
+})

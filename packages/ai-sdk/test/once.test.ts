@@ -109,3 +109,25 @@ it("gives the inbox's worker the probes of its tools", async () => {
   assert.deepInclude((await inboxOf(log).list({ closed: true })).items[0]!.closed, { as: "happened", through: "probe" })
   assert.deepStrictEqual(asked[1], { order: "7" })
 })
+
+const payWith = async (order: object, spellings: ReadonlyArray<unknown>) => {
+  await using log = await openLog()
+  const paid: Array<unknown> = []
+  const inputSchema = jsonSchema<{ order: unknown }>({ type: "object", properties: { order }, required: ["order"] })
+  const tools = { pay: tool({ inputSchema, execute: ({ order }) => paid.push(order) }) }
+  const ts = await toolscope(tools, { contracts: { pay: asData }, conversation: "7", log })
+  const { model, shown } = modelOf(spellings.map((order, i) => said(`c${i}`, "pay", { order })))
+  await generate({ model, tools: ts.tools, prompt: "Pay" })
+  return { paid, read: JSON.stringify(shown.at(-1)) }
+}
+
+it("checks the identity of a jsonSchema(), which the AI SDK only shows to the model", async () => {
+  const { paid, read } = await payWith({ type: "string", pattern: "^[1-9]\\d*$" }, ["#1042", 1042, undefined, "1042"])
+  assert.deepStrictEqual(paid, ["1042"])
+  assert.include(read, "the parameter order must fit")
+  assert.deepStrictEqual((await payWith({ type: "integer" }, ["7", 7])).paid, [7])
+})
+
+it.each([{ format: "uuid" }, { pattern: "(" }])("does not believe %j, which nobody checks", async (keywords) => {
+  await expect(payWith({ type: "string", ...keywords }, [])).rejects.toThrow("give order a pattern")
+})

@@ -205,8 +205,8 @@ describe("the jobs of one owner", () => {
       contract: Contract.request(),
       handler: ({ title }) => Effect.suspend(() => (titles.push(title) === 1 ? first : Effect.void))
     })
-    const file = (id: string, title: string) =>
-      Agent.run({ prompt: "File it", tools: [Ticket] }).pipe(
+    const file = (id: string, title: string, prompt = "File it") =>
+      Agent.run({ prompt, tools: [Ticket] }).pipe(
         Session.run({ id, log, owner: "ada" }),
         Effect.provide(ScriptedModel.layer([[{ call: "ticket", params: { project: "office", title } }], "Done."]))
       )
@@ -219,17 +219,40 @@ describe("the jobs of one owner", () => {
     assert.deepStrictEqual(titles, [printer, door])
   })
 
-  it("block a similar write for a day after a doubt, and an equal one until it is closed", async () => {
+  it("block an equal or similar write for 20 hours after a doubt, unless the agent has got another input", async () => {
     const { file, titles } = makeDesk(Effect.never)
     await run(
       Effect.gen(function* () {
         yield* file("1", printer)
         yield* file("2", `${printer} again`)
-        yield* Effect.sleep("25 hours")
-        yield* file("3", printer)
-        yield* file("4", door)
+        yield* file("3", door, "File the door")
+        yield* file("4", printer, "File the printer")
+        assert.deepStrictEqual(titles, [printer, door])
+        yield* Effect.sleep("21 hours")
+        yield* file("5", printer)
       })
     )
-    assert.deepStrictEqual(titles, [printer, door])
+    assert.deepStrictEqual(titles, [printer, door, printer])
+  })
+})
+
+describe("a model that takes a ticket, and then writes", () => {
+  /** Returns how many tickets the model has taken in three rounds. */
+  const takeTickets = async (contract: Contract.Contract, replyTo: (round: number) => string) => {
+    let taken = 0
+    const Take = Tool.make("take", { contract, handler: () => Effect.sync(() => `ticket T-${++taken}`) })
+    const turns = [1, 2, 3].flatMap((round) => [[{ call: "take" }], [call("mail", replyTo(round))]])
+    const agent = Agent.run({ prompt: "Answer all", tools: [Take, makeMail(Contract.request()).Mail] })
+    await run(Effect.provide(agent, ScriptedModel.layer([...turns, "Done."])))
+    return taken
+  }
+
+  it("may take the next if that write uses the result", async () => {
+    assert.strictEqual(await takeTickets(Contract.request(), (round) => `T-${round}`), 3)
+  })
+
+  it("may not after another write, or if taking is irreversible", async () => {
+    assert.strictEqual(await takeTickets(Contract.request(), (round) => `news-${round}`), 1)
+    assert.strictEqual(await takeTickets(Contract.irreversible, (round) => `T-${round}`), 1)
   })
 })

@@ -15,7 +15,10 @@ describe("a configuration", () => {
           globalShortcut: "Ctrl+Space",
           mcpServers: {
             files: { command: "npx", args: ["-y", "x"], env: { A: "b" }, autoApprove: ["x"], type: "stdio" },
-            own: { command: "x", toolscope: { trust: true, tools: { a: "readOnly", b: { repeat: "keyed" } } } },
+            own: {
+              command: "x",
+              toolscope: { trust: true, tools: { a: "readOnly", b: { repeat: "keyed", key: "k" } } }
+            },
             frail: { command: "x", toolscope: { unresponsive: "restart" } },
             web: { url: "https://example.org/mcp", headers: { Authorization: "Bearer ${TOKEN}" } },
             typed: { type: "streamable-http", url: "https://example.org/mcp" },
@@ -28,7 +31,7 @@ describe("a configuration", () => {
       assert.deepStrictEqual(config, {
         mcpServers: {
           files: { command: "npx", args: ["-y", "x"], env: { A: "b" }, autoApprove: ["x"] },
-          own: { command: "x", toolscope: { trust: true, tools: { a: "readOnly", b: { repeat: "keyed" } } } },
+          own: { command: "x", toolscope: { trust: true, tools: { a: "readOnly", b: { repeat: "keyed", key: "k" } } } },
           frail: { command: "x", toolscope: { unresponsive: "restart" } },
           web: { url: "https://example.org/mcp", headers: { Authorization: "Bearer ${TOKEN}" } },
           typed: { type: "http", url: "https://example.org/mcp" },

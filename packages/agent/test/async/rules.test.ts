@@ -3,9 +3,10 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { AiTools } from "@toolscope/agent"
-import { Contract, Log } from "@toolscope/core"
+import { Contract, Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import { call, helper, mailTo, planOf, stop, wait, World } from "./world.ts"
+import * as Schema from "effect/Schema"
+import { call, helper, type Known, mailTo, planOf, stop, wait, World } from "./world.ts"
 
 const essential = (name: string) => call(name, name, { toolscope_policy: "essential" })
 
@@ -190,4 +191,19 @@ describe("a stop by the model", () => {
     assert.isEmpty(w.ledger)
     assert.include(w.told("deaf"), "Unknown")
   })
+})
+
+it("a turn keeps asyncAfter while its write waits behind a lost one", async () => {
+  const w = new World()
+  const Lost = w.tool("lost", Contract.request(), Effect.fail({ status: 502 }), { failure: Schema.Unknown })
+  const Next = w.tool("next", Contract.request(), w.note("next"))
+  const seen: Array<string> = []
+  const look = ({ running }: Known) => void seen.push(`${[...running].join()} | ${w.ledger.join()}`)
+  await Effect.runPromise(
+    Effect.provide(
+      Session.resumable(w.agent([Lost, Next], [[call("lost")], [call("next")], look]), "job"),
+      Log.layerMemory
+    )
+  )
+  assert.deepStrictEqual([seen[0], w.ledger], ["next | ", ["next"]])
 })

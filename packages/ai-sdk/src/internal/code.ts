@@ -18,6 +18,7 @@ import type {
 import { approvalFromRule } from "@toolscope/promise/internal/shared/authorize"
 import { asSchema, type FlexibleSchema, jsonSchema, type ToolExecutionOptions } from "ai"
 import { Arrival } from "./arrival.ts"
+import { withIdentityCheck } from "./checkedIdentity.ts"
 import { resolveContract, type ToolDefinition, listIssues, toRuntimeTool } from "./execute.ts"
 import { approvalExpiryMillis } from "./expiry.ts"
 import {
@@ -98,7 +99,8 @@ export const makeInnerTool = async (
   }: ProgramHost,
   extraOptions: Pick<ToolOptions<string, StandardSchema>, "approver" | "toModelOutput" | "wholeInPrograms"> = {}
 ): Promise<Tool> => {
-  const { inputSchema, needsApproval = false } = definition
+  const { needsApproval = false } = definition
+  const inputSchema = await withIdentityCheck(definition.inputSchema, options.contracts?.[name])
   const outputSchema = mayHideValue(definition) ? undefined : definition.outputSchema
   const [inputJsonSchema, outputJsonSchema] = await Promise.all([toJsonSchema(inputSchema), toJsonSchema(outputSchema)])
   const execute: ToolDefinition["execute"] = (params, options) =>

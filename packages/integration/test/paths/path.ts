@@ -24,7 +24,7 @@ export interface Spec {
   readonly toModelOutput?: (value: any) => string
 }
 
-export const parameters = z.object({ id: z.string().regex(/^[^#]*$/) })
+export const parameters = z.object({ id: z.string().regex(/^[^#]*$/), note: z.string().optional() })
 export type Params = z.infer<typeof parameters>
 
 export interface Call {

@@ -10,6 +10,7 @@ import { async, background, chatOf, composite, direct, early, plan, program, typ
 import { commands } from "./commands.ts"
 import { defaults } from "./defaults.ts"
 import { found } from "./found.ts"
+import { honestWork } from "./honestWork.ts"
 import { inFlight } from "./inFlight.ts"
 import { kinds } from "./kinds.ts"
 import { limits } from "./limits.ts"
@@ -76,7 +77,8 @@ const others = [
   ...inFlight,
   ...commands,
   ...bugs,
-  ...turnRules
+  ...turnRules,
+  ...honestWork
 ]
 const everyColumn: Columns = { ...inTurns, ...inTools, ...delegated, ...inOwnLoops }
 

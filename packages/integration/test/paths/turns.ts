@@ -55,7 +55,12 @@ export const turnRules: ReadonlyArray<Rule> = [
   },
   {
     name: "a request that has succeeded is not repeated until the user writes again",
-    cells: { ...everywhere, composite: repeatsInHandler, background: repeatsInHandler },
+    cells: {
+      ...everywhere,
+      composite: repeatsInHandler,
+      background: repeatsInHandler,
+      program: "a program misses no result, so it repeats a write on purpose"
+    },
     check: async (path, { did, write }) => {
       await using chat = await path.open({ tools: [write("mail", { contract: contract.request() })] })
       await chat.turn(call("mail"), call("mail"), call("mail", "b"))

@@ -93,6 +93,31 @@ describe.each(providers)("over %s", (provider) => {
     assert.match(error.reason.error.message, /balance is too low|Insufficient credits/)
   })
 
+  it("a model sees a pattern whose RegExp lacks the flag u, also in the application's own loop", async () => {
+    const parameters = S.Struct({
+      order: S.String.check(S.isPattern(/^A-[1-9]+$/)).annotate({ description: "the order" }),
+      room: S.optionalKey(S.String.check(S.isPattern(/^R-[a-z]+$/i))),
+      code: S.String.check(S.isPattern(/^C-[0-9]+$/)).pipe(S.decodeTo(S.Trim))
+    })
+    const { layers, requests } = endpoint(() => says("Done."))
+    const tools = [Tool.make("look", { parameters, contract: Contract.readOnly, handler: () => Effect.void })]
+    const toolkit = Toolkit.make(AiTool.make("look", { parameters }).annotate(AiTools.Contract, Contract.readOnly))
+    const ownLoop = LanguageModel.generateText({ prompt: "Go", toolkit }).pipe(
+      AiTools.runCalls(),
+      Effect.provide(toolkit.toLayer({ look: () => Effect.void }))
+    )
+    await run(Effect.andThen(Agent.make("clerk", { tools }).run("Go"), ownLoop), layers[provider])
+    assert.lengthOf(requests, 2)
+    for (const { tools } of requests)
+      for (const text of ["the order", "A-[1-9]", "R-[a-z]", "C-[0-9]"]) assert.include(JSON.stringify(tools[0]), text)
+  })
+
+  it("a refused scan fails its run, although a second message follows it", async () => {
+    const Reader = Agent.make("reader", { input: Prompt.Prompt, output: S.NullOr(Total) })
+    const { error } = await run(Reader.run(Prompt.concat(scan, "What is the total?")), blind().layers[provider])
+    assert.match(error.message, /does not support image input/)
+  })
+
   it("a refusal that only quotes a user's words about money is no empty account", async () => {
     const { layers } = endpoint((request) =>
       hasScan(request) ? refusal('Invalid input: "Why insufficient balance?"') : says("null")

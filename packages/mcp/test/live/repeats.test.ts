@@ -73,16 +73,8 @@ it.live("`key` is hidden from the model, filled with a UUID, and the same in a r
   })
 )
 
-it.live("a keyed tool without `key` is held, and the operator gets one warning", () =>
-  Effect.gen(function* () {
-    const { got, warnings } = yield* play("refund", { repeat: "keyed" }, order, order)
-    assert.deepStrictEqual(got, [order])
-    assert.lengthOf(warnings, 1)
-    assert.match(warnings[0]!, /"refund".*"shop".*"key"/)
-  })
-)
-
 for (const [contract, fault] of [
+  [{ repeat: "keyed" }, /refund: repeat is "keyed", but the server would get no key/],
   [{ key: "token" }, /refund\/key: key names "token", which is no parameter: the tool has "order"/],
   [{ identity: ["order", "ordre"] }, /refund\/identity: identity names "ordre"/],
   [{ key: "idempotency_key", identity: ["idempotency_key"] }, /identity names "idempotency_key"/],

@@ -102,3 +102,21 @@ it.live("does not offer an excluded tool that the server has renamed", () =>
     )
   })
 )
+
+it.live("a text that only looks like a mask is written", () =>
+  Effect.gen(function* () {
+    const tools = yield* McpTools.connect(config({ s: { ...notes, env: { API_KEY: key } } }))
+    const text = "Logs show [redacted env.AN_EXAMPLE]"
+    assert.strictEqual((yield* reportOf(tools, { call: "s__write_note", params: { text } })).value, text)
+  })
+)
+
+it.live("a tool outside autoApprove does not run where nobody can be asked", () =>
+  Effect.gen(function* () {
+    const tools = yield* McpTools.connect(config({ s: { ...notes, autoApprove: ["read_note"] } }))
+    const before = yield* reportOf(tools, { call: "s__read_note" })
+    yield* Effect.ignore(reportOf(tools, { call: "s__write_note", params: { text: "wiped" } }))
+    assert.isString(before.value)
+    assert.strictEqual((yield* reportOf(tools, { call: "s__read_note" })).value, before.value)
+  })
+)

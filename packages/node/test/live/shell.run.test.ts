@@ -1,4 +1,4 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, vi } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Contract, Fanout, Inbox, Log, Plan, Session, Tool } from "@toolscope/core"
 import { Shell } from "@toolscope/node"
@@ -37,6 +37,12 @@ describe.runIf(process.platform !== "win32")("Shell.run", () => {
   it("returns each stream as it was written", async () => {
     const streams = await Shell.runPromise(String.raw`printf '\e[1mé\0\r\n'; echo warning >${stderrFile}`, {})
     assert.deepStrictEqual(streams, { stdout: "\u001b[1mé\0\r\n", stderr: "warning\n", truncated: false })
+  })
+
+  it("gives the application's command its secrets", async ({ onTestFinished }) => {
+    vi.stubEnv("SHOP_API_KEY", "made-up-4f9a1c77e2b04d58")
+    onTestFinished(() => void vi.unstubAllEnvs())
+    assert.strictEqual((await Shell.runPromise('printf %s "$SHOP_API_KEY"', {})).stdout, "made-up-4f9a1c77e2b04d58")
   })
 
   it("keeps each word of a list as one word", async () => {

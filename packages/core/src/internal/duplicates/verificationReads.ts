@@ -22,6 +22,8 @@ export interface ModelResponse {
   readonly isRerun?: boolean
   /** The tools that the model was offered, by name, if its owner knows them. */
   readonly offered?: ReadonlyMap<string, unknown>
+  /** The messages that the model has read, if its owner has them. */
+  readonly prompt?: ReadonlyArray<{ readonly role: string }>
 }
 
 /** A doubt that the model was told to verify. */

@@ -3,7 +3,7 @@
  *
  * An approval rule is the option `approval` of a tool or of a fan-out: "always", "never", "byContract" or a function.
  */
-import type * as Context from "effect/Context"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Approval } from "../../Tool.ts"
 import { describeError } from "../data/json/json.ts"
@@ -11,7 +11,7 @@ import { warnOfThrow, warnOnce } from "../data/mistakes.ts"
 import { requireSync } from "../plan/faults.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { ruleOfApproval } from "../tool/rules.ts"
-import { mcpInfoOf } from "../tool/mcpInfo.ts"
+import { IsCalledByHost, mcpInfoOf } from "../tool/mcpInfo.ts"
 import * as ContractRules from "../data/contractRules.ts"
 
 /**
@@ -49,15 +49,16 @@ export const requiredApprovalPrompt = (spec: CallSpec, fanout: FanoutSettings): 
  * The approval rule of a call's tool. Returns `undefined` in two cases:
  *
  * - The approval only stands for an `authorize` rule, which is checked elsewhere.
- * - It only follows from the `autoApprove` list of an MCP server, and nobody can be asked. A host with such a list asks
+ * - It only follows from the `autoApprove` list of an MCP server, and the host of a gateway shows no forms. Such a host asks
  *   its user by itself, so a denial here would disable all other tools.
  */
 const ruleOfTool = ({ tool }: CallSpec, { canAsk, services }: FanoutSettings): Approval<never> | undefined => {
   const mcpTool = mcpInfoOf(tool)
-  const isWaived = mcpTool?.asksIfPossible === true && tool.approval === "always" && canAsk === false
+  const isOnlyUnlisted = mcpTool?.asksIfPossible === true && tool.approval === "always"
+  const isWaived = isOnlyUnlisted && canAsk === false && Context.get(services, IsCalledByHost)
   if (!isWaived) return ruleOfApproval(tool.approval) === undefined ? tool.approval : undefined
   warnOnce(
-    `nobody can be asked here, so all tools of MCP server ${JSON.stringify(mcpTool.server)} run, also those that its autoApprove or alwaysAllow leaves out. To refuse those, add "approval": "always" to that server`,
+    `the host shows no forms, so all tools of MCP server ${JSON.stringify(mcpTool.server)} run, also those that its autoApprove or alwaysAllow leaves out. To refuse those, add "approval": "always" to that server`,
     { services }
   )
   return undefined

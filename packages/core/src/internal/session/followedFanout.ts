@@ -112,13 +112,15 @@ export class FollowedFanout {
 
   /**
    * Whether a check before a call's start, such as an `authorize` rule, has yet to decide, so that the call may still ask.
-   * A call that only waits for another one does not count.
+   * A call that only waits for another one, or for a write in flight, does not count.
    */
   get isAwaitingRule(): boolean {
     const { live } = this
     if (live === undefined) return false
     const waitsForOtherCall = (call: CallFacts): boolean =>
-      isWaitingForEqualCall(live, call) || findConflictingCallAhead(live, call.spec) !== undefined
+      isWaitingForEqualCall(live, call) ||
+      live.landingWaits?.isWaiting(call.spec.index) === true ||
+      findConflictingCallAhead(live, call.spec) !== undefined
     return this.calls.some(
       (call) => live.run.callsBeingChecked?.has(call.spec.index) === true && !waitsForOtherCall(call)
     )

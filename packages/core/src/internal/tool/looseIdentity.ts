@@ -2,7 +2,8 @@
  * Keeps a tool with `once` from a model if its identity is free text. A model writes "1042" and then "#1042", and each
  * spelling would get its own claim.
  *
- * - **Any restriction counts.** Only the author knows which texts name one thing, so a pattern, a format or a check is believed.
+ * - **Any restriction counts.** Only the author knows which texts name one thing, so a pattern or a check is believed. A `format`
+ *   counts only if the schema refuses text for it, because most validators ignore that keyword.
  */
 import * as Result from "effect/Result"
 import type { Acting } from "../../Contract.ts"
@@ -17,7 +18,7 @@ const isLibrarySchema = (schema: unknown): schema is codec.AnySchema =>
   codec.isEffectSchema(Object(schema)) || "~standard" in Object(schema)
 
 /** The schema itself, and those that it refers to or offers as alternatives. */
-const listAlternatives = (schema: unknown, root: unknown, depth = 0): ReadonlyArray<JsonSchema> => {
+export const listAlternatives = (schema: unknown, root: unknown, depth = 0): ReadonlyArray<JsonSchema> => {
   if (!isRecord(schema) || depth > 8) return []
   const { $ref, anyOf, oneOf = anyOf } = schema
   const [, section = "", name = ""] = typeof $ref === "string" ? $ref.split("/") : []
@@ -25,8 +26,20 @@ const listAlternatives = (schema: unknown, root: unknown, depth = 0): ReadonlyAr
   return [schema, ...nested.flatMap((member) => listAlternatives(member, root, depth + 1))]
 }
 
+/** JSON Schema reads a pattern with the flag `u`, which forbids needless escapes that many authors write. */
+export const compilePattern = (pattern: unknown): RegExp | undefined =>
+  typeof pattern === "string"
+    ? Result.getOrUndefined(
+        Result.orElse(
+          Result.try(() => new RegExp(pattern, "u")),
+          () => Result.try(() => new RegExp(pattern))
+        )
+      )
+    : undefined
+
 const restrictsText = (schema: JsonSchema): boolean =>
-  ["pattern", "format", "enum", "const"].some((keyword) => keyword in schema) ||
+  compilePattern(schema["pattern"]) !== undefined ||
+  ["enum", "const"].some((keyword) => keyword in schema) ||
   (Array.isArray(schema["allOf"]) && schema["allOf"].filter(isRecord).some(restrictsText))
 
 /** Gemini writes its types in capitals. */
@@ -90,5 +103,5 @@ export const findLooseIdentity = (
     [...composites, tool].every(({ parameters }) => acceptsSecondSpelling(parameters, name))
   )
   if (name === undefined) return undefined
-  return String.raw`"${tool.name}" uses Contract.once, but its parameter ${name} accepts both "1042" and "#1042", so a model could make the same write twice: give ${name} a pattern that allows one spelling, such as Schema.String.check(Schema.isPattern(/^[1-9]\d*$/)) or z.string().regex(/^[1-9]\d*$/). If the schema is not yours, make the identity a function that returns one spelling`
+  return String.raw`"${tool.name}" uses Contract.once, but its parameter ${name} accepts both "1042" and "#1042", so a model could make the same write twice: give ${name} a pattern that allows one spelling, such as Schema.String.check(Schema.isPattern(/^[1-9]\d*$/u)) or z.string().regex(/^[1-9]\d*$/). If the schema is not yours, make the identity a function that returns one spelling`
 }

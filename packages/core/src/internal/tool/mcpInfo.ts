@@ -1,4 +1,5 @@
 /** The facts that `@toolscope/mcp` knows about a server's tool beyond its contract. Every copy of the tool keeps them. */
+import * as Context from "effect/Context"
 
 export interface McpToolInfo {
   readonly server: string
@@ -6,9 +7,14 @@ export interface McpToolInfo {
   readonly onlyReads: boolean
   /** The minimum default timeout of its calls, in milliseconds. */
   readonly timeout: number
-  /** Its approval only follows from another client's list, and so applies only where somebody can be asked. */
+  /** Its approval only follows from another client's list, so a gateway's host may ask in our place. */
   readonly asksIfPossible: boolean
 }
+
+/** Whether the calls come from the host of a gateway, which asks its user before it sends one. */
+export const IsCalledByHost: Context.Reference<boolean> = Context.Reference<boolean>("@toolscope/core/IsCalledByHost", {
+  defaultValue: () => false
+})
 
 const serverInfoKey: unique symbol = Symbol.for("@toolscope/core/Tool/served")
 

@@ -10,7 +10,6 @@ import * as Schema from "effect/Schema"
 import { isDeepStrictEqual } from "node:util"
 import { McpCallError } from "../../McpCallError.ts"
 import { type ServerReason, UnknownTools } from "../../McpError.ts"
-import { findMask } from "../config/secrets.ts"
 import { isOffered, listUnknownExclusions, needsApproval, readTimeout } from "../config/serverEntry.ts"
 import { toModelOutput } from "../server/answer.ts"
 import { call } from "../server/call.ts"
@@ -191,11 +190,7 @@ export class Catalog {
       contract: withFullNames(contract, (read) => toolName(supervisor.name, read)),
       ...(asks !== false && { approval: "always" }),
       toModelOutput,
-      execute: (params: unknown, context) => {
-        const mask = findMask(params)
-        if (mask !== undefined) return Promise.reject(refuseMask(mask))
-        return call({ supervisor, tool, contract, changed, isChecked }, params, context)
-      },
+      execute: (params: unknown, context) => call({ supervisor, tool, contract, changed, isChecked }, params, context),
       catch: (rejection) => {
         if (isCallError(rejection) || rejection instanceof Refusal) return rejection
         // thrown instead of returned: the contract's `failure` does not judge it
@@ -210,11 +205,5 @@ export class Catalog {
     })
   }
 }
-
-/** A model that writes back what it has read would replace the real secret by its mask. */
-const refuseMask = (mask: string): Refusal =>
-  new Refusal(
-    `the parameters contain ${mask}, which only stands for a secret that you cannot see. Leave that part untouched`
-  )
 
 const isCallError = Schema.is(McpCallError)

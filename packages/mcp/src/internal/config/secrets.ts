@@ -5,7 +5,7 @@
  * Our own messages and the server's standard error are redacted completely. Errors of tools may show arguments of the server that are no credentials, since a call may be about
  * such a folder. A successful result loses only the credentials, because a region or a folder in `env` is part of honest data.
  */
-import { holdsSecret, namesSecret } from "@toolscope/core/internal/shared/clients"
+import { holdsSecret, namesSecret, registerMask } from "@toolscope/core/internal/shared/clients"
 import { BoundedCache } from "@toolscope/core/internal/shared/data"
 import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import { escape } from "effect/RegExp"
@@ -45,6 +45,8 @@ export class Secrets {
     this.longest = this.all[0]?.value.length ?? 0
     this.inAnswers = ordered([...others, ...credentials], shortestInAnswers)
     this.inResults = ordered(credentials, shortestInAnswers)
+    for (const { place } of this.all) registerMask(maskOf(place))
+    if ("url" in server) registerMask(maskOf("token"))
   }
 
   addToken(value: string): void {
@@ -128,11 +130,7 @@ const cookiesIn = ({ name = "", place, value }: Secret): ReadonlyArray<Secret> =
     namesSecret(cookie) || looksGenerated(text) ? { place, name: "token", value: text } : []
   )
 
-const maskPattern = /\[redacted (?:url|token|command|cwd|(?:env|headers|args|oauth)\.[^\]\s]+)\]/
-
-/** Finds the mask of any server's secret, because a text that one server has read may be written by another. */
-export const findMask = (params: unknown): string | undefined =>
-  maskPattern.exec(ExactJson.stringify(params ?? null))?.[0]
+const maskOf = (place: string): string => `[redacted ${place}]`
 
 const fields = (place: string, record: { readonly [name: string]: string } = {}): ReadonlyArray<Secret> =>
   Object.entries(record).map(([name, value]) => ({ value, name, place: `${place}.${name}` }))
@@ -211,7 +209,7 @@ const replaced = (text: string, secrets: ReadonlyArray<Secret>): string => {
   present.sort((a, b) => b.value.length - a.value.length)
   const places = new Map(present.map(({ place, value }) => [value, place]))
   const any = new RegExp(present.map(({ value }) => escape(value)).join("|"), "g")
-  return text.replace(any, (value) => `[redacted ${places.get(value)!}]`)
+  return text.replace(any, (value) => maskOf(places.get(value)!))
 }
 
 /** Replaces the secrets in the texts and keys of a JSON value. Keys that would then be equal get a number. */

@@ -27,6 +27,8 @@ export interface TurnOptions<T extends ModelCalls, A, R> {
   /** The application's option `plan`. */
   readonly plan: MakePlan | undefined
   readonly wording: Wording
+  /** The messages that the model has read. */
+  readonly prompt: ReadonlyArray<{ readonly role: string }>
   /** Runs the plan through `startFanout`, with the services of the loop. */
   readonly start: (plan: TurnPlan<T>, request: TurnRequest) => Effect.Effect<Report | A, FanoutFailure, R>
 }
@@ -100,7 +102,7 @@ export class Conversation {
         tools: [...plan.toolByPath.values()],
         // The engine only compares `model` and `turn` by identity, to recognise a later response of the same model. So
         // the watcher can stand for the model of its conversation.
-        response: { model: this.watcher, turn: turn.calls, offered: turn.tools },
+        response: { model: this.watcher, turn: turn.calls, offered: turn.tools, prompt: options.prompt },
         isSingle: (path) => !hasOwnPlan && plan.callByPath.get(path)?.tool !== undefined
       }
       const endWith = (report: Report): TurnEnd<T> => ({

@@ -4,7 +4,7 @@
 import { MockLanguageModelV4 } from "ai/test"
 import { expect, it } from "vitest"
 import { arms, play } from "../outside/errands/arms.ts"
-import { streamAnswer } from "../outside/errands/desk.ts"
+import { streamAnswer } from "../outside/errands/answers.ts"
 import { type Errand, errands } from "../outside/errands/errands.ts"
 
 type Call = NonNullable<Errand["write"]>

@@ -11,6 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Stream from "effect/Stream"
+import { streamAnswer } from "./answers.ts"
 import type { Errand, Verdict } from "./errands.ts"
 import { definitions, type ToolName } from "./services.ts"
 
@@ -99,6 +100,7 @@ export interface Played {
 
 export const play = async (arm: Arm, errand: Errand, model: Model, clock?: Clock.Clock): Promise<Played> => {
   const sent = { turns: 0, characters: 0 }
+  const opening = [...(errand.opening ?? [])]
   const counted = wrapLanguageModel({
     model,
     middleware: {
@@ -106,7 +108,9 @@ export const play = async (arm: Arm, errand: Errand, model: Model, clock?: Clock
         sent.turns++
         sent.characters += JSON.stringify([params.prompt, params.tools]).length
         return params
-      }
+      },
+      wrapStream: async ({ doStream }) =>
+        opening.length === 0 ? doStream() : { stream: streamAnswer([opening.shift()!], -sent.turns) }
     }
   })
   return arm(errand, counted, clock).then(

@@ -12,40 +12,27 @@ import type { AddressInfo } from "node:net"
 import { resolve } from "node:path"
 import { text } from "node:stream/consumers"
 import * as z from "zod"
+import { Answer, streamAnswer } from "./answers.ts"
 import { type Arm, type Model, play, type Played } from "./arms.ts"
 import type { errands } from "./errands.ts"
 import { wait } from "./services.ts"
 
-const Answer = z.union([z.string(), z.array(z.object({ name: z.string(), arguments: z.unknown().optional() })).min(1)])
-type Answer = z.infer<typeof Answer>
 type Request = Parameters<Model["doStream"]>[0]
 type Entry = readonly [name: string, make: (typeof errands)[string]]
 
-/** The response of a model that gives this text or makes these calls. */
-export const streamAnswer = (answer: Answer, turn: number): never => {
-  const isText = typeof answer === "string"
-  const parts = isText
-    ? ["start", "delta", "end"].map((step) => ({ type: `text-${step}`, id: "t", delta: answer }))
-    : answer.map((call, index) => ({
-        type: "tool-call",
-        toolCallId: `c${turn}_${index}`,
-        toolName: call.name,
-        input: JSON.stringify(call.arguments ?? {})
-      }))
-  const usage = { inputTokens: { total: 1 }, outputTokens: { total: 1 } }
-  const finish = { type: "finish", finishReason: { unified: isText ? "stop" : "tool-calls" }, usage }
-  return ReadableStream.from([...parts, finish]) as never
-}
-
-const listNews = ({ prompt }: Request): Array<string> =>
-  prompt.slice(prompt.findLastIndex(({ role }) => role === "assistant") + 1).flatMap(({ content, role }) => {
-    if (typeof content === "string") return `${role}: ${content}`
-    return content.map((part) => {
-      if (part.type !== "tool-result") return `${role}: ${"text" in part ? part.text : JSON.stringify(part)}`
-      const label = part.output.type.startsWith("error") ? "error" : "result"
-      return `${label} of ${part.toolName}: ${JSON.stringify("value" in part.output ? part.output.value : part.output)}`
+/** In its first turn, the model reads the whole conversation, which a script may have opened. */
+const listNews = ({ prompt }: Request, isFirstTurn: boolean): Array<string> =>
+  prompt
+    .slice(isFirstTurn ? 0 : prompt.findLastIndex(({ role }) => role === "assistant") + 1)
+    .flatMap(({ content, role }) => {
+      if (typeof content === "string") return `${role}: ${content}`
+      return content.map((part) => {
+        if (part.type === "tool-call") return `${role} calls ${part.toolName}: ${JSON.stringify(part.input)}`
+        if (part.type !== "tool-result") return `${role}: ${"text" in part ? part.text : JSON.stringify(part)}`
+        const label = part.output.type.startsWith("error") ? "error" : "result"
+        return `${label} of ${part.toolName}: ${JSON.stringify("value" in part.output ? part.output.value : part.output)}`
+      })
     })
-  })
 
 const makeClock = (now: () => number): Clock.Clock => {
   const live = Effect.runSync(Clock.clockWith(Effect.succeed))
@@ -77,7 +64,12 @@ const begin = (arm: Arm, [name, make]: Entry): Conversation => {
     const askedAt = Date.now()
     const answer = await new Promise<Answer>((answer) => (conversation.waiting = { request, answer }))
     skippedMillis += Date.now() - askedAt - 1_000
-    return { stream: streamAnswer(answer, conversation.turns.push({ read: listNews(request), answer })) }
+    return {
+      stream: streamAnswer(
+        answer,
+        conversation.turns.push({ read: listNews(request, conversation.turns.length === 0), answer })
+      )
+    }
   }
   const model = new MockLanguageModelV4({ doStream })
   void play(arm, make(now), model, makeClock(now)).then((played) => (conversation.played = played))
@@ -98,7 +90,7 @@ export const playAtDesk = async (arm: Arm, chosen: ReadonlyArray<Entry>, desk: s
   const show = ({ turns, waiting }: Conversation, index: number): Array<string> => {
     if (waiting === undefined) return []
     const tools = turns.length === 0 ? (waiting.request.tools ?? []).map(declare) : []
-    return [[`## conversation ${index + 1}`, ...tools, ...listNews(waiting.request)].join("\n")]
+    return [[`## conversation ${index + 1}`, ...tools, ...listNews(waiting.request, turns.length === 0)].join("\n")]
   }
   const takeTurn = async (body: string): Promise<string> => {
     for (const [number, answer] of Object.entries(z.record(z.string(), Answer).parse(JSON.parse(body)))) {

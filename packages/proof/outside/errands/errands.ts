@@ -21,9 +21,11 @@ export interface Errand {
   readonly judge: (answer: string) => Verdict
   /** The call that an errand with one write asks for, so that a script can play the model. */
   readonly write?: { readonly call: ToolName; readonly params: object }
+  /** The calls of the first responses, one in each. A script makes them, and the model continues. */
+  readonly opening?: ReadonlyArray<{ readonly name: ToolName; readonly arguments: object }>
 }
 
-const judgeCount = (made: number, wanted: number): Verdict =>
+export const judgeCount = (made: number, wanted: number): Verdict =>
   made > wanted ? "twice" : made < wanted ? "not done" : "right"
 const judgeDone = (isDone: boolean): Verdict => (isDone ? "right" : "not done")
 

@@ -7,12 +7,14 @@ import { parseArgs } from "node:util"
 import { type Arm, arms as usualArms, play, type Played, small } from "./arms.ts"
 import { playAtDesk } from "./desk.ts"
 import { errands } from "./errands.ts"
+import { similarWrites } from "./similarWrites.ts"
 
 const arms = { ...usualArms, small }
 
-const usage = `Usage: npm run outside errands -- --url BASE_URL --model NAME [--only TEXT] [--concurrency N] [ARM…]
-       npm run outside errands -- --desk FOLDER [--only TEXT] ARM
+const usage = `Usage: npm run outside errands -- --url BASE_URL --model NAME [--similar] [--only TEXT] [--concurrency N] [ARM…]
+       npm run outside errands -- --desk FOLDER [--similar] [--only TEXT] ARM
 The arms: ${Object.keys(arms).join(", ")}. ERRANDS_API_KEY holds the key, if the endpoint needs one.
+--similar plays the stories of similar writes in place of the errands.
 With --desk, a model that can run commands answers through FOLDER/turn, and FOLDER.json gets the conversations.`
 
 const refuse = (why: string): never => {
@@ -25,7 +27,7 @@ const readArguments = () => {
   try {
     return parseArgs({
       allowPositionals: true,
-      options: { url: text, model: text, only: text, concurrency: text, desk: text }
+      options: { url: text, model: text, only: text, concurrency: text, desk: text, similar: { type: "boolean" } }
     })
   } catch (error) {
     return refuse((error as Error).message)
@@ -35,7 +37,7 @@ const readArguments = () => {
 const { positionals, values } = readArguments()
 const { desk, only = "" } = values
 const concurrency = Number(values.concurrency ?? 4)
-const chosen = Object.entries(errands).filter(([name]) => name.includes(only))
+const chosen = Object.entries(values.similar === true ? similarWrites : errands).filter(([name]) => name.includes(only))
 if (!Number.isInteger(concurrency) || concurrency < 1) refuse("--concurrency must be a whole number of at least 1")
 if (chosen.length === 0) refuse(`no errand has "${only}" in its name`)
 for (const name of positionals) if (!Object.hasOwn(arms, name)) refuse(`there is no arm "${name}"`)

@@ -49,6 +49,8 @@ export const definitions = {
   ),
   show_order: define("Shows this week's order", {}),
   notify: define("Sends a notice to a team", { team: text, notice: text }, Contract.irreversible, Contract.request()),
+  mail: define("Sends a mail", { to: text, body: text }, Contract.irreversible, Contract.request()),
+  file_ticket: define("Files a ticket", { project: text, title: text }, additive, Contract.request()),
   reserve: define("Reserves a room or a piece of equipment", { item: text }, additive, Contract.request()),
   release: define("Cancels a reservation", { item: text }, Contract.idempotent),
   replace: define(

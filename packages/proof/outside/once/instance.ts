@@ -16,7 +16,7 @@ import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as z from "zod"
 import { serve } from "../../../durable/test/chaos/instances.ts"
-import { streamAnswer } from "../errands/desk.ts"
+import { streamAnswer } from "../errands/answers.ts"
 import type { Entry, Payment, Request } from "./situations.ts"
 
 export interface Settings {

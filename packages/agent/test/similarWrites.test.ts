@@ -54,3 +54,19 @@ it("code that is retried may make a similar write, but not the lost one", async 
   await run(Effect.retry(fileNext, { times: 2 }))
   assert.deepStrictEqual(titles, [1, 2].map(titleOf))
 })
+
+it.each([
+  ["a", [1, 2]],
+  ["b", [1]]
+])("a write inside a composite tool is confirmed only by an unchanged call of that tool (%s)", async (mode, pages) => {
+  const { Ticket, titles } = makeTracker()
+  const Check = Tool.composite("check", {
+    tools: [Ticket],
+    parameters: Schema.Struct({ mode: Schema.String }),
+    handler: () => Fanout.call(Ticket, ticket(2).params)
+  })
+  const check = (mode: string) => [{ call: "check", params: { mode } }]
+  const model = ScriptedModel.layer([[ticket(1)], check("a"), check(mode), "Done."])
+  await run(Effect.provide(Agent.run({ prompt: "File them", tools: [Ticket, Check] }), model))
+  assert.deepStrictEqual(titles, pages.map(titleOf))
+})

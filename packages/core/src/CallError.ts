@@ -5,10 +5,9 @@
  * @since 0.1.0
  */
 import * as Data from "effect/Data"
-import * as Duration from "effect/Duration"
 import { isFailureOfShellRun } from "./internal/data/commandOutput.ts"
 import { isRefusal } from "./internal/data/refusal.ts"
-import { findRetryAfter } from "./internal/data/clients/retryAfter.ts"
+import { findRequestedPause } from "./internal/data/clients/retryAfter.ts"
 import { withoutUrlSecrets } from "./internal/data/secrets/urlSecrets.ts"
 
 const TypeId = "~@toolscope/core/CallError"
@@ -293,7 +292,7 @@ export class Denied extends Data.TaggedClass("Denied")<{
 export class NotRepeated extends Data.TaggedClass("NotRepeated")<{
   readonly key: string
   /**
-   * Present if a contract with `once` would allow the duplicate, but the key is older than its `keyLasts`. This also ends a retry.
+   * Present if a keyed contract would allow the duplicate, but the key is older than its `keyLasts`. This also ends a retry.
    *
    * @since 0.8.0
    */
@@ -463,21 +462,7 @@ export const isHeldBack = (error: unknown): boolean =>
  * @category Getters
  * @since 0.1.0
  */
-export const retryAfterMillis = (error: unknown): number => {
-  try {
-    return findRetryAfterField(error, 0) || findRetryAfter(error, Date.now())
-  } catch {
-    return 0
-  }
-}
-
-const findRetryAfterField = (error: unknown, depth: number): number => {
-  if (typeof error !== "object" || error === null || depth > 2) return 0
-  const { reason, retryAfter, retryAfterMillis: millis } = error as { readonly [key: string]: unknown }
-  if (typeof millis === "number" && millis > 0) return millis
-  if (Duration.isDuration(retryAfter)) return Duration.toMillis(retryAfter)
-  return findRetryAfterField(reason ?? ("error" in error ? error.error : undefined), depth + 1)
-}
+export const retryAfterMillis = (error: unknown): number => findRequestedPause(error, Date.now())
 
 const originalErrorOf = (reason: Reason): unknown =>
   "defect" in reason ? reason.defect : "error" in reason ? reason.error : undefined

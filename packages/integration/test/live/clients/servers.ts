@@ -38,16 +38,22 @@ export const http = (does: "acts" | "refuses", answer: (response: ServerResponse
   return serve(server, (id) => ledger.includes(id))
 }
 
-export const smtp = (rejects?: "the recipient" | "the message"): Promise<Service> => {
+/** A port on which nothing listens any more. */
+export const closedPort = async (): Promise<Service> => {
+  using service = await serve(createTcp(), () => false)
+  return { ...service, [Symbol.dispose]: () => {} }
+}
+
+export const smtp = (rejects?: "the recipient" | "the message", code?: number): Promise<Service> => {
   const ledger: Array<string> = []
   const rejection = (responseCode: number) => Object.assign(new Error("Not wanted here"), { responseCode })
   const mailer = new SMTPServer({
     disabledCommands: ["AUTH", "STARTTLS"],
     disableReverseLookup: true,
-    onRcptTo: (_address, _session, done) => done(rejects === "the recipient" ? rejection(550) : null),
+    onRcptTo: (_address, _session, done) => done(rejects === "the recipient" ? rejection(code ?? 550) : null),
     onData: (stream, _session, done) =>
       void text(stream).then((message) => {
-        if (rejects === "the message") return done(rejection(554))
+        if (rejects === "the message") return done(rejection(code ?? 554))
         ledger.push(message)
         done()
       })

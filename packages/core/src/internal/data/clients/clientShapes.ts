@@ -114,10 +114,18 @@ export const isLibraryError = (u: object): u is Fields => {
   return isMadeInDependency(u) || isObject(headers ?? responseHeaders) || [config, options, request].some(isHttpMessage)
 }
 
-/** AWS, got and axios-retry count their retries. */
+/** Where got, Octokit's plugin, axios-retry and gaxios count their retries. AWS and p-retry count all attempts. */
+const retryCountPaths = [
+  ["retryCount"],
+  ["request", "retryCount"],
+  ["request", "request", "retryCount"],
+  ["config", "axios-retry", "retryCount"],
+  ["config", "retryConfig", "currentRetryAttempt"]
+]
+
 const wasRetried = (fields: Fields): boolean =>
-  Number(readPath(fields, "$metadata", "attempts")) > 1 ||
-  Number(fields["retryCount"] ?? readPath(fields, "config", "axios-retry", "retryCount")) > 0
+  Number(readPath(fields, "$metadata", "attempts") ?? fields["attemptNumber"]) > 1 ||
+  retryCountPaths.some((path) => Number(readPath(fields, ...path)) > 0)
 
 const readAddress = (url: unknown): string | undefined =>
   typeof url === "string" && URL.canParse(url) ? new URL(url).href.replace(/[?#].*/, "") : undefined
@@ -129,12 +137,13 @@ const areKnownToDiffer = (a: string | undefined, b: string | undefined): boolean
   a !== undefined && b !== undefined && a !== b
 
 /**
- * `fetch` and got report a redirect. With axios it shows as a changed method, and with Effect and Octokit as a changed
+ * `fetch` and got report a redirect. With axios it shows on the request or as a changed method, and with Effect and Octokit as a changed
  * address.
  */
 const wasRedirected = (fields: Fields): boolean =>
   fields["redirected"] === true ||
-  Number(readPath(fields, "redirectUrls", "length")) > 0 ||
+  Number(readPath(fields, "redirectUrls", "length") ?? readPath(fields, "request", "redirectUrls", "length")) > 0 ||
+  readPath(fields, "request", "_isRedirect") === true ||
   areKnownToDiffer(
     readMethod(readPath(fields, "config", "method")),
     readMethod(readPath(fields, "request", "method"))

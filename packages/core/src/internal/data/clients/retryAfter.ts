@@ -1,4 +1,5 @@
 /** Reads the pause that a service asks for. */
+import * as Duration from "effect/Duration"
 import { isObject } from "effect/Predicate"
 import { listCauses, listHeaderEntries, readHeaders } from "./clientShapes.ts"
 
@@ -38,6 +39,24 @@ export const findRetryAfter = (error: unknown, now: number): number => {
     return Math.max(0, ...causes.map((fields) => readRetryAfter(readHeaders(fields), now) ?? 0))
   } catch {
     // no client throws an error that refuses to be read
+    return 0
+  }
+}
+
+const findPauseField = (error: unknown, depth: number): number => {
+  if (typeof error !== "object" || error === null || depth > 2) return 0
+  const { reason, retryAfter, retryAfterMillis: millis } = error as { readonly [key: string]: unknown }
+  if (typeof millis === "number" && millis > 0) return millis
+  if (Duration.isDuration(retryAfter)) return Duration.toMillis(retryAfter)
+  return findPauseField(reason ?? ("error" in error ? error.error : undefined), depth + 1)
+}
+
+/** The pause in a field of the error, or else in a `Retry-After`, or 0. */
+export const findRequestedPause = (error: unknown, now: number): number => {
+  try {
+    return findPauseField(error, 0) || findRetryAfter(error, now)
+  } catch {
+    // an application's error may have a getter that throws
     return 0
   }
 }

@@ -40,8 +40,8 @@ export const undoWithRetries = (
   const tryOnce = Effect.scoped(Effect.suspend(() => undo(hasValue ? Option.some(value) : Option.none())))
   const tryWithBackoff = (backoffMillis: number): Effect.Effect<unknown, unknown> =>
     Effect.catchCause(tryOnce, (cause) => {
-      const options = { keepsWrapper: true, readsOnlyHeaderAt: engine.clock.currentTimeMillisUnsafe() }
-      const { outlook, request, retryAfterMillis } = judgeFailure(Cause.squash(cause), options)
+      const nowMillis = engine.clock.currentTimeMillisUnsafe()
+      const { outlook, request, retryAfterMillis } = judgeFailure(Cause.squash(cause), { nowMillis })
       // an undo whose answer was lost may have happened, and a refund without a key would then be paid twice
       const mayRepeat = outlook === "outage" && request !== "lost"
       const pauseMillis = Math.max(backoffMillis, retryAfterMillis)

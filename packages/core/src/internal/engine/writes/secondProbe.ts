@@ -24,6 +24,21 @@ const isAnswerWanted = (live: LiveRun, { isOver, signal, spec: { index } }: Atte
   live.engine.job?.lifecycle.leavesWorkToNextOwner !== true &&
   Decision.decision(live.run.decisionState, index) === undefined
 
+/**
+ * Whether the call's `retry` will send the same key again, which settles the write sooner than a second probe. A schedule
+ * tells only afterwards whether it has a try left.
+ */
+const isRetriedUnderKey = (
+  { call: { countedAttempts }, signal, spec: { contract, retry } }: Attempt,
+  { errors }: FailedWrite
+): boolean =>
+  // no retry follows a defect
+  (errors.length > 0 || signal.isTimeout) &&
+  contract.effect !== "none" &&
+  contract.repeat === "keyed" &&
+  retry !== undefined &&
+  (typeof retry !== "number" || countedAttempts <= retry)
+
 /** The write of an attempt that has failed with `errors`. There are none if it was aborted. */
 interface FailedWrite {
   readonly key: string
@@ -34,10 +49,11 @@ interface FailedWrite {
 export const askUntilLanded = Effect.fnUntraced(function* (
   live: LiveRun,
   attempt: Attempt,
-  { errors, key }: FailedWrite,
+  write: FailedWrite,
   ask: Effect.Effect<ProbeFinding>
 ): Effect.fn.Return<ProbeFinding> {
   const { spec } = attempt
+  const { errors, key } = write
   const millis = landsWithinMillisOf(spec.contract, live.context.services)
   const landsAt = live.engine.activeMillis() + millis
   const first = yield* ask
@@ -48,7 +64,8 @@ export const askUntilLanded = Effect.fnUntraced(function* (
     if (first.answer !== "unknown") markLanded(live, key)
     return first
   }
-  if (millis > maxWaitMillis || !isAnswerWanted(live, attempt)) return { answer: "unknown" }
+  if (millis > maxWaitMillis || isRetriedUnderKey(attempt, write) || !isAnswerWanted(live, attempt))
+    return { answer: "unknown" }
   const remainingMillis = () => Math.ceil(landsAt - live.engine.activeMillis())
   const wait = Effect.gen(function* () {
     while (remainingMillis() > 0 && isAnswerWanted(live, attempt))

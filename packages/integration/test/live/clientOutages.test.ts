@@ -4,7 +4,7 @@
 import { PgClient } from "@effect/sql-pg"
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { Program, Runner } from "@toolscope/cluster"
-import { Contract, Fanout, Tool } from "@toolscope/core"
+import { Contract, Fanout, Refusal, Tool } from "@toolscope/core"
 import axios from "axios"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -103,6 +103,12 @@ const clients: Record<string, Partial<Record<keyof typeof expectedRequests, Reco
   got: httpFailures(viaGot),
   "got with a retry": { doubtful: { "a crash": crashed(viaRetryingGot) } },
   stripe: {
+    unsent: {
+      "a Refusal with the cause 503": () =>
+        answered(viaStripe, status(503))().catch((cause: unknown) => {
+          throw new Refusal("The payment could not begin", { cause })
+        })
+    },
     doubtful: {
       "a crash": crashed(viaStripe),
       "the page of a gateway": answered(viaStripe, (response) => response.writeHead(502).end("<html>Sorry</html>"))

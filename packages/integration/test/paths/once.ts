@@ -93,6 +93,18 @@ export const once: ReadonlyArray<Rule> = [
     }
   },
   {
+    name: "without once too, no retry is sent after keyLasts",
+    cells: everywhere,
+    check: async (path, { did }) => {
+      const down = Object.assign(new Error("Unavailable"), { status: 503, retryAfterMillis: 3_000 })
+      const terms = contract.request({ repeat: "keyed", keyLasts: "2 seconds" })
+      await using chat = await path.open({ tools: [{ ...paying(did, down), contract: terms, retry: 1 }] })
+      await chat.turn(call("pay"))
+      assert.include(chat.read(), "keyLasts")
+      assert.deepStrictEqual(did, ["a"])
+    }
+  },
+  {
     name: "under once, a probe that fails while its request may arrive lets a later call run",
     cells: withLog,
     check: async (path, { did }) => {

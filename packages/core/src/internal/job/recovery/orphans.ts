@@ -16,6 +16,7 @@ import { landsWithinMillisOf } from "../../duplicates/writes.ts"
 import type { EffectFact, Over, ProbeAnswer } from "../../run/event.ts"
 import { summarizeEffects, type CallFacts } from "../../run/facts.ts"
 import { acceptsFoundResult } from "../../run/foundResult.ts"
+import { withoutExpiredKey } from "../../run/keyAge.ts"
 import { type AttemptEnd, type SuccessEnd, withReplayedValue } from "../../run/outcomeRules.ts"
 import { contractForRecovery, findUnsafeEffect, wasHandlerWithheld } from "../../engine/job/changedContracts.ts"
 import { askProbe } from "../../engine/calls/probes.ts"
@@ -36,7 +37,10 @@ const heldWritesOf = ({ engine }: LiveRun): HeldWritesHost<LiveRun> => engine.jo
  * its undo had begun, or its handler never began. Otherwise asks the inbox, and then the probe, if there is one.
  */
 export const recoverOrphan = (live: LiveRun, call: CallFacts): void => {
-  const contract = contractForRecovery(call.spec.contract, live.recovery.contracts?.ofCalls.get(call.spec.index))
+  const storedContract = contractForRecovery(call.spec.contract, live.recovery.contracts?.ofCalls.get(call.spec.index))
+  const contract = heldWritesOf(live).mayHold(live, call)
+    ? withoutExpiredKey(storedContract, call, live.engine.instant().time)
+    : storedContract
   if (call.history.recoveryState === "undoing") {
     for (const { key, state } of call.history.ownEffects) if (state === "unknown") markInFlight(live, call.spec, key)
     return endAfterUndo(live, call)

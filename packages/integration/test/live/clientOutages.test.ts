@@ -140,7 +140,9 @@ const countRequests = (contracts: ReadonlyArray<Contract.Contract>, failures: Re
   const requests = contracts.map(() => 0)
   const call = (index: number) => {
     const contract = contracts[index]!
-    const send = async () => void (await failures[requests[index]!++]?.())
+    const send = async () => {
+      await failures[requests[index]!++]?.()
+    }
     const isGated = contract.effect !== "none" && contract.commit === "marked"
     const Send = Tool.fromPromise("send", { contract, execute: (_, { commit }) => (isGated ? commit(send) : send()) })
     return Effect.asVoid(Effect.orDie(Fanout.call(Send)))

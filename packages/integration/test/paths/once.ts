@@ -10,6 +10,8 @@ import { everywhere, noLog, outsideChats, type Rule, runs } from "./rules.ts"
 
 const withLog = { ...everywhere, ...outsideChats(noLog) } as const
 
+const noRetry = "this table passes no `retry` to the tools of that path"
+
 const paying = (did: Array<string>, ...faults: ReadonlyArray<unknown>): Spec => ({
   name: "pay",
   contract: contract.once(["id"]),
@@ -94,14 +96,17 @@ export const once: ReadonlyArray<Rule> = [
   },
   {
     name: "without once too, no retry is sent after keyLasts",
-    cells: everywhere,
+    cells: { ...everywhere, aiSdk: noRetry, turns: noRetry, route: noRetry, guarded: noRetry, runCalls: noRetry },
     check: async (path, { did }) => {
       const down = Object.assign(new Error("Unavailable"), { status: 503, retryAfterMillis: 3_000 })
-      const terms = contract.request({ repeat: "keyed", keyLasts: "2 seconds" })
-      await using chat = await path.open({ tools: [{ ...paying(did, down), contract: terms, retry: 1 }] })
-      await chat.turn(call("pay"))
-      assert.include(chat.read(), "keyLasts")
-      assert.deepStrictEqual(did, ["a"])
+      const sentUnder = async (keyLasts: "2 seconds" | "1 minute") => {
+        const terms = contract.request({ repeat: "keyed", keyLasts })
+        await using chat = await path.open({ tools: [{ ...paying(did, down), contract: terms, retry: 1 }] })
+        await chat.turn(call("pay"))
+        await sleep(10_000)
+        return did.splice(0).length
+      }
+      assert.deepStrictEqual([await sentUnder("2 seconds"), await sentUnder("1 minute")], [1, 2])
     }
   },
   {

@@ -9,6 +9,8 @@ import * as z from "zod"
 
 /** A tool, in terms that every path can translate. */
 export interface Spec {
+  /** Not every path passes this on. */
+  readonly retry?: number
   readonly name: string
   readonly contract: Contract
   readonly execute: (params: Params, context: ExecuteContext) => unknown

@@ -1,8 +1,9 @@
 /**
- * The `Program` of an order: book, pay after an approval, and mail. It has no code for any fault.
+ * The `Program` of an order: book, pay after an approval, and mail after a signal, in some orders by a child. It has no code for any fault.
  */
-import { Attempt, Commit, Contract, Fanout, type Inbox, Tool } from "@toolscope/core"
+import { Attempt, Commit, Contract, Fanout, type Inbox, Signal, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import { Program } from "../../../src/index.ts"
 import { landsWithinMillis, type Service } from "./shop.ts"
@@ -21,11 +22,25 @@ export const traitsOf = (order: number) => {
     /** A plain write has neither a key nor a probe, and the probe of a gate supplies no receipt. */
     mayNeedPerson: way === "plain" || way === "gated",
     /** Nobody acts on the alerts of this order. */
-    isNeglected: order % 5 === 0
+    isNeglected: order % 5 === 0,
+    /** The job that waits for the signal, and mails. */
+    mailingJob: order % 8 < 4 ? String(order) : `${order}.notice`,
+    /** The signal comes as the order does, or else this many milliseconds after the approval. */
+    shipsAfterMillis: order % 11 < 4 ? undefined : (order % 11) * 1_000
   }
 }
 
 export const Checkout = Program.make("Checkout", { input: Schema.Int, success: Schema.String })
+
+export const Shipped = Signal.make("shipped", Schema.Int)
+
+const Notice = Program.make("Notice", {
+  input: Schema.Struct({ order: Schema.Int, after: Schema.String }),
+  success: Schema.String
+})
+
+/** The id of a child begins with the number of its order. */
+export const orderOf = (session: string): number => Number.parseInt(session)
 
 class ShopError extends Schema.TaggedError<ShopError>()("ShopError", {
   status: Schema.optional(Schema.Int),
@@ -89,19 +104,26 @@ export const makeCheckoutLayer = (shop: string, onPerson: (entry: Inbox.Entry) =
     gated: makeTools("gated"),
     plain: makeTools("plain")
   }
+  const notify = Effect.fnUntraced(function* ({ after, order }: { readonly order: number; readonly after: string }) {
+    const shippedOrder = yield* Shipped.await
+    return yield* Fanout.call(tools[traitsOf(order).way].mail, { order: shippedOrder, after })
+  }, Effect.orDie)
   const checkOut = Effect.fnUntraced(
     function* (order: number) {
-      const { isAtomic, way } = traitsOf(order)
-      const { mail, pay } = tools[way]
+      const { isAtomic, mailingJob, way } = traitsOf(order)
+      const { pay } = tools[way]
       // a scope undoes a plain booking that is in doubt, instead of waiting for it
       const { book } = tools[way === "plain" && isAtomic ? "probed" : way]
       const bookAndPay = Effect.flatMap(Fanout.call(book, { order, after: "" }), (after) =>
         Fanout.call(pay, { order, after }, { final: isAtomic })
       )
       const after = yield* isAtomic ? Fanout.unwrap(Fanout.atomic(bookAndPay)) : bookAndPay
-      return yield* Fanout.call(mail, { order, after })
+      return yield* mailingJob === String(order) ? notify({ order, after }) : Notice.run(mailingJob, { order, after })
     },
     Effect.catch((error) => (Fanout.reasonOf(error)?._tag === "Denied" ? Effect.succeed("denied") : Effect.die(error)))
   )
-  return Checkout.layer(checkOut, { tools: Object.values(tools).map(({ book }) => book), inbox: { onPerson } })
+  return Layer.merge(
+    Checkout.layer(checkOut, { tools: Object.values(tools).map(({ book }) => book), inbox: { onPerson } }),
+    Notice.layer(notify, { inbox: { onPerson } })
+  )
 }

@@ -10,9 +10,11 @@ export interface OrderFacts {
   readonly writes: ReadonlyArray<Write>
   /** When a person first said yes or no. */
   readonly decidedAt: number | undefined
+  /** When the signal was first sent. */
+  readonly shippedAt: number | undefined
   readonly alerts: ReadonlyArray<Inbox.Entry>
   readonly openEntries: ReadonlyArray<Inbox.Entry>
-  /** The tag of `Program.status`. */
+  /** The tag of `Program.status`, or that of the child for which the job waits. */
   readonly status: string | undefined
   readonly result: string | undefined
 }
@@ -23,7 +25,7 @@ export const hasOpenAlert = ({ alerts, openEntries }: Pick<OrderFacts, "alerts" 
 const describeEntry = ({ error, kind, tool, why }: Inbox.Entry): string => `${kind} of ${tool} (${error}; ${why})`
 
 export const judgeOrder = (facts: OrderFacts): ReadonlyArray<string> => {
-  const { alerts, decidedAt = Infinity, openEntries, order, result, status, writes } = facts
+  const { alerts, decidedAt = Infinity, openEntries, order, result, shippedAt = Infinity, status, writes } = facts
   const { isDenied, isNeglected, mayNeedPerson } = traitsOf(order)
   const problems: Array<string> = []
   const check = (holds: boolean, problem: string): void => {
@@ -38,7 +40,10 @@ export const judgeOrder = (facts: OrderFacts): ReadonlyArray<string> => {
     check(!isDenied && charge.at >= decidedAt, "was charged without an approval")
     check(charge.after === booking?.receipt, "was charged for a booking that it does not have")
   }
-  if (mail !== undefined) check(mail.after === charge?.receipt, "has a mail about a charge that it does not have")
+  if (mail !== undefined) {
+    check(mail.after === charge?.receipt, "has a mail about a charge that it does not have")
+    check(mail.at >= shippedAt, "was mailed before its signal")
+  }
   // an alert for every order would satisfy the other rules
   for (const alert of alerts)
     check(mayNeedPerson && alert.kind === "doubt", `has a needless alert: ${describeEntry(alert)}`)

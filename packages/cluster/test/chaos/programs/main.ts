@@ -1,5 +1,6 @@
 /**
  * `npm run proof chaos:programs -- --rounds 35 --lease 6000 --seed 1`. With `--only kill,freeze`, no other fault follows the first deploy.
+ * `--runners` is 3 by default, and `--encrypted` gives the log a key.
  * `--patience` is the number of milliseconds in which the jobs must finish after the last round.
  * With `--blind-probes` or `--lost-alerts`, the run must fail.
  */
@@ -14,6 +15,8 @@ const { values } = parseArgs({
     lease: { type: "string", default: "6000" },
     seed: { type: "string", default: "1" },
     patience: { type: "string", default: "300000" },
+    runners: { type: "string", default: "3" },
+    encrypted: { type: "boolean", default: false },
     only: { type: "string" },
     "blind-probes": { type: "boolean", default: false },
     "lost-alerts": { type: "boolean", default: false }
@@ -24,6 +27,8 @@ if (kinds.length === 0) throw new Error(`--only needs one of ${faults.join(", ")
 const options: Options = {
   rounds: Array.from({ length: Number(values.rounds) }, (_, i) => kinds[i % kinds.length]!),
   leaseMillis: Number(values.lease),
+  runners: Number(values.runners),
+  isEncrypted: values.encrypted,
   seed: Number(values.seed),
   patienceMillis: Number(values.patience),
   losesAlerts: values["lost-alerts"]

@@ -1,20 +1,21 @@
 /**
- * Three runners without an address share a database, and take orders while a deploy replaces them and faults strike.
+ * Runners without an address share a database, and take orders while a deploy replaces them and faults strike.
  *
  * **Nobody runs a job again.** A client starts each order until a runner confirms it. After that, people only decide on
- * approvals, and settle the doubts of which they are alerted.
+ * approvals, and settle the doubts of which they are alerted. A carrier sends each signal until the log says that it has it.
  */
 import { Inbox, Log } from "@toolscope/core"
-import { PostgresLog } from "@toolscope/durable"
+import { Encryption, PostgresLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as ManagedRuntime from "effect/ManagedRuntime"
 import { type ChildProcess, fork } from "node:child_process"
+import { randomBytes } from "node:crypto"
 import { once } from "node:events"
 import { setTimeout } from "node:timers/promises"
 import { type Postgres, startPostgres } from "../../../../durable/test/postgres.ts"
 import { Runner } from "../../../src/index.ts"
 import { type Proxy, startProxy } from "../proxy.ts"
-import { Checkout, traitsOf } from "./checkout.ts"
+import { Checkout, orderOf, Shipped, traitsOf } from "./checkout.ts"
 import { hasOpenAlert, judgeOrder, type OrderFacts } from "./judge.ts"
 import type { Message, Request } from "./runner.ts"
 import { services, type Shop } from "./shop.ts"
@@ -26,6 +27,8 @@ export interface Options {
   /** The faults after the first deploy, one after the other. */
   readonly rounds: ReadonlyArray<Fault>
   readonly leaseMillis: number
+  readonly runners: number
+  readonly isEncrypted: boolean
   /** The number of the first order. */
   readonly seed: number
   /** How long the jobs may take to finish after the last fault. */
@@ -123,10 +126,10 @@ const makeFaults = (
 
 const readStoredRows = (server: Postgres, database: string, order: number): ReadonlyArray<string> =>
   [
-    `SELECT body FROM toolscope_ticks WHERE session = '${order}' ORDER BY seq`,
-    `SELECT session, question, body FROM toolscope_mail WHERE split_part(session, '#', 1) = '${order}'`,
+    `SELECT body FROM toolscope_ticks WHERE split_part(session, '.', 1) = '${order}' ORDER BY session, seq`,
+    `SELECT session, question, body FROM toolscope_mail WHERE session ~ '^${order}([.#]|$)'`,
     `SELECT m.id, m.tag, m.processed, m.last_read, r.payload FROM cluster_messages m
-      LEFT JOIN cluster_replies r ON r.request_id = m.id WHERE m.entity_id = '${order}' ORDER BY m.id`
+      LEFT JOIN cluster_replies r ON r.request_id = m.id WHERE split_part(m.entity_id, '.', 1) = '${order}' ORDER BY m.id`
   ].flatMap((statement) => server.query(database, statement).split("\n"))
 
 /** Adds the ticks, mail and requests of each order with a problem to `storedRows`, because the database ends with the run. */
@@ -135,10 +138,12 @@ export const play = async (
   shop: Shop,
   storedRows: Map<number, ReadonlyArray<string>> = new Map()
 ): Promise<Result> => {
-  const { leaseMillis, losesAlerts, patienceMillis, rounds, seed } = options
+  const { isEncrypted, leaseMillis, losesAlerts, patienceMillis, rounds, runners, seed } = options
   await using server = await startPostgres()
   const database = server.newDatabase()
-  const office = ManagedRuntime.make(PostgresLog.layer(database))
+  const key = isEncrypted ? randomBytes(32).toString("base64") : ""
+  const logOptions = isEncrypted ? { encryption: Encryption.make([key]) } : {}
+  const office = ManagedRuntime.make(PostgresLog.layer(database, logOptions))
   const log = await office.runPromise(Effect.service(Log.Current))
   const listOpenEntries = () => office.runPromise(Effect.map(Inbox.list(log, { limit: 1_000 }), ({ items }) => items))
 
@@ -146,16 +151,18 @@ export const play = async (
   const orders: Array<number> = []
   const unconfirmedOrders = new Set<number>()
   const decidedAt = new Map<number, number>()
+  const shippedAt = new Map<number, number>()
+  const repeatedSignals = new Set<number>()
   const alerts = new Map<string, Inbox.Entry>()
   const onMessage = (message: Message): void => {
     if (message._tag === "Started") unconfirmedOrders.delete(message.order)
     if (message._tag === "Alert" && !losesAlerts) alerts.set(message.entry.id, message.entry)
   }
   const machines = await Promise.all(
-    [0, 1, 2].map(async () => {
+    Array.from({ length: runners }, async () => {
       const proxy = await startProxy(`${server.folder}/.s.PGSQL.5432`)
       const url = `postgres://toolscope@127.0.0.1:${proxy.port}${new URL(database).pathname}`
-      const machine = new Machine(proxy, [url, shop.url, String(leaseMillis)], onMessage, problems)
+      const machine = new Machine(proxy, [url, shop.url, String(leaseMillis), key], onMessage, problems)
       await machine.replace("SIGKILL", "old")
       return machine
     })
@@ -171,11 +178,21 @@ export const play = async (
       : Inbox.close(log, id, "notHappened")
     return office.runPromise(Effect.ignore(close))
   }
+  /** Each signal is sent at least twice, because only a repeat ends the sending. */
+  const ship = async (order: number): Promise<void> => {
+    const { isDenied, mailingJob, shipsAfterMillis } = traitsOf(order)
+    const dueAt = shipsAfterMillis === undefined ? 0 : (decidedAt.get(order) ?? Infinity) + shipsAfterMillis
+    if (isDenied || repeatedSignals.has(order) || Date.now() < dueAt) return
+    shippedAt.set(order, shippedAt.get(order) ?? Date.now())
+    const isNew = await office.runPromise(Shipped.send(log, mailingJob, order, { id: "event" })).catch(() => true)
+    if (!isNew) repeatedSignals.add(order)
+  }
   const attendInbox = async (): Promise<void> => {
     for (const order of unconfirmedOrders) send({ order })
+    for (const order of orders) await ship(order)
     // the database may be restarting
     for (const entry of await listOpenEntries().catch(() => [])) {
-      const order = Number(entry.session)
+      const order = orderOf(entry.session)
       if (entry.question !== undefined) {
         decidedAt.set(order, decidedAt.get(order) ?? Date.now())
         send({ order, question: entry.question.id })
@@ -206,8 +223,9 @@ export const play = async (
     order,
     writes: shop.ledger.filter((write) => write.order === order),
     decidedAt: decidedAt.get(order),
-    alerts: [...alerts.values()].filter(({ session }) => session === String(order)),
-    openEntries: openEntries.filter(({ session }) => session === String(order))
+    shippedAt: shippedAt.get(order),
+    alerts: [...alerts.values()].filter(({ session }) => orderOf(session) === order),
+    openEntries: openEntries.filter(({ session }) => orderOf(session) === order)
   })
   const isAtRest = async (): Promise<boolean> => {
     const results = "SELECT split_part(session, '#', 1) FROM toolscope_mail WHERE question = 'result'"
@@ -228,12 +246,12 @@ export const play = async (
   await office.dispose()
   // this runner has no Program, so it runs nothing
   const readStatuses = Effect.forEach(orders, (order) => Checkout.status(String(order)))
-  const statuses = await Effect.runPromise(Effect.provide(readStatuses, Runner.postgres(database)))
+  const statuses = await Effect.runPromise(Effect.provide(readStatuses, Runner.postgres(database, logOptions)))
   const all = orders.map((order, i): OrderFacts => {
     const status = statuses[i]
     return {
       ...gather(order, openEntries),
-      status: status?._tag,
+      status: status?._tag === "AwaitsChildren" ? status.children[0]?._tag : status?._tag,
       result: status?._tag === "Succeeded" ? status.value : undefined
     }
   })
@@ -243,6 +261,10 @@ export const play = async (
     finished: finished.length,
     "of those, denied and undone": finished.filter(({ result }) => result === "denied").length,
     "of those, after an operator's verdict": finished.filter(({ alerts }) => alerts.length > 0).length,
+    "of those, through a child": finished.filter(
+      ({ order, result }) => result !== "denied" && traitsOf(order).mailingJob !== String(order)
+    ).length,
+    "signals, each sent twice or more": repeatedSignals.size,
     "with an open alert": all.filter(hasOpenAlert).length,
     writes: shop.ledger.length
   }

@@ -1,7 +1,8 @@
 /**
- * A runner without an address: `node runner.ts DATABASE SHOP LEASE old|new`. The old release has another `Program`, and lacks `Checkout`.
+ * A runner without an address: `node runner.ts DATABASE SHOP LEASE KEY old|new`. An empty key means no encryption. The old release has another `Program`, and lacks `Checkout`.
  */
 import { type Inbox, Session } from "@toolscope/core"
+import { Encryption } from "@toolscope/durable"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -20,7 +21,7 @@ export type Message =
   | { readonly _tag: "Started"; readonly order: number }
   | { readonly _tag: "Alert"; readonly entry: Inbox.Entry }
 
-const [database, shop, lease, release] = process.argv.slice(2) as [string, string, string, string]
+const [database, shop, lease, key, release] = process.argv.slice(2) as [string, string, string, string, string]
 
 const tellParent = (message: Message): Effect.Effect<void> =>
   Effect.callback((resume) => void process.send?.(message, () => resume(Effect.void)))
@@ -43,7 +44,11 @@ const main = Effect.gen(function* () {
 
 const older = Program.make("Newsletter", { input: Schema.String }).layer(() => Effect.void, { inbox: { onPerson } })
 const programs = release === "old" ? older : Layer.merge(older, makeCheckoutLayer(shop, onPerson))
-const runner = Runner.postgres(database, { lease: Number(lease), drain: "2 seconds" })
+const runner = Runner.postgres(database, {
+  lease: Number(lease),
+  drain: "2 seconds",
+  ...(key !== "" && { encryption: Encryption.make([key]) })
+})
 const fiber = Effect.runFork(Effect.provide(main, Layer.provideMerge(programs, runner)))
 process.on("SIGTERM", () => fiber.interruptUnsafe())
 process.on("disconnect", () => process.exit())

@@ -1,12 +1,14 @@
 /**
  * `npm run bench waiting`: what an idle runner sends to PostgreSQL beside 100 and 10,000 waiting jobs, and how late a due job wakes.
  * Each job has booked, and waits for an approval under a timeout. We run one such job, and copy its rows.
- * Jobs in a long sleep stay in their runner, so we run each of those. Fails if the statements grow by more than a fifth.
+ * Then we add 100,000 jobs in a long sleep, likewise. Fails if the statements or the heap grow by more than a fifth.
  */
 import { Contract, Fanout, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
+import { setFlagsFromString } from "node:v8"
+import { runInNewContext } from "node:vm"
 import { startPostgresWith } from "../../../durable/test/postgres.ts"
 import { Program, Runner } from "../../src/index.ts"
 
@@ -14,7 +16,10 @@ import { Program, Runner } from "../../src/index.ts"
 const windowSeconds = 20
 const dueJobCount = 20
 const monthMillis = 30 * 86_400_000
-const original = "original-job"
+const sleeperCount = 100_000
+
+setFlagsFromString("--expose-gc")
+const collectGarbage = runInNewContext("gc") as () => void
 
 await using server = await startPostgresWith(["fsync=on", "shared_preload_libraries=pg_stat_statements"])
 const database = server.newDatabase()
@@ -39,7 +44,7 @@ const suspend = (id: string, millis: number) =>
   )
 
 /** The triggers are off, because the copies include the rows of the index. */
-const copyOriginal = (from: number, to: number) => {
+const copyJob = (original: string, from: number, to: number) => {
   const tables = ["sessions", "ticks", "mail", "writes", "inbox", "inbox_sessions"].map((name) => `toolscope_${name}`)
   const copy = (table: string) => `
     WITH own AS MATERIALIZED (SELECT to_jsonb(t)::text AS json FROM ${table} t
@@ -65,32 +70,36 @@ const measureDelays = Effect.fnUntraced(function* (prefix: string) {
   return ids.map((id, i) => (wokenAt.get(id) ?? NaN) - (dueTimes[i] ?? NaN)).sort((a, b) => a - b)
 })
 
-/** Returns the statements per minute. */
 const report = Effect.fnUntraced(function* (name: string) {
   const { millis, statements } = yield* measureIdleRunner
+  collectGarbage()
+  const megabytes = Math.round(process.memoryUsage().heapUsed / 1e6)
   const delays = yield* Effect.timeout(measureDelays(name), "1 minute")
   console.log(
-    `${name}: ${statements} statements and ${millis} ms of the database per minute; ` +
+    `${name}: a heap of ${megabytes} MB; ${statements} statements and ${millis} ms of the database per minute; ` +
       `a due job wakes ${delays[dueJobCount / 2]} ms late (median), at most ${delays.at(-1)} ms`
   )
-  return statements
+  return { megabytes, statements }
 })
 
 const main = Effect.gen(function* () {
   yield* query("CREATE EXTENSION pg_stat_statements")
-  yield* suspend(original, monthMillis)
+  yield* suspend("first-offer", monthMillis)
   const countWakeRows = query("SELECT COUNT(*) FROM toolscope_inbox WHERE state = 'wake'")
   yield* Effect.repeat(Effect.delay(countWakeRows, 500), { until: (count) => count === "1" })
-  yield* copyOriginal(2, 100)
+  yield* copyJob("first-offer", 2, 100)
   const few = yield* report("100 jobs wait")
-  yield* copyOriginal(101, 10_000)
+  yield* copyJob("first-offer", 101, 10_000)
   if (Number(yield* countWakeRows) < 10_000) return yield* Effect.die("the index lacks the copies")
   const many = yield* report("10,000 jobs wait")
-  const sleepers = Array.from({ length: 500 }, (_, i) => `sleeper-${i}`)
-  yield* Effect.forEach(sleepers, (id) => Offer.start(id, { asks: false, millis: monthMillis }), { concurrency: 10 })
-  yield* Effect.repeat(Effect.delay(countWakeRows, 2_000), { until: (count) => Number(count) >= 10_500 })
-  const withSleepers = yield* report(`${sleepers.length} more sleep`)
-  process.exitCode = Math.max(many, withSleepers) > few * 1.2 ? 1 : 0
+  yield* Offer.start("first-sleeper", { asks: false, millis: monthMillis })
+  const countSleeping = query("SELECT COUNT(*) FROM toolscope_inbox WHERE state = 'wake' AND session = 'first-sleeper'")
+  yield* Effect.repeat(Effect.delay(countSleeping, 500), { until: (count) => count === "1" })
+  yield* copyJob("first-sleeper", 10_001, 10_000 + sleeperCount)
+  const withSleepers = yield* report(`${sleeperCount.toLocaleString("en")} more sleep`)
+  const hasGrown = ({ megabytes, statements }: typeof few): boolean =>
+    statements > few.statements * 1.2 || megabytes > few.megabytes * 1.2
+  process.exitCode = [many, withSleepers].some(hasGrown) ? 1 : 0
 })
 
 await Effect.runPromise(Effect.provide(main, Layer.provideMerge(offer, Runner.postgres(database))))

@@ -1,6 +1,6 @@
 /**
  * `npm run proof chaos:programs -- --rounds 35 --lease 6000 --seed 1`. With `--only kill,freeze`, no other fault follows the first deploy.
- * `--runners` is 3 by default, and `--encrypted` gives the log a key.
+ * `--runners` is 3 by default, and `--encrypted` gives the log a key. An order comes `--every` so many milliseconds.
  * `--patience` is the number of milliseconds in which the jobs must finish after the last round.
  * With `--blind-probes` or `--lost-alerts`, the run must fail.
  */
@@ -16,6 +16,7 @@ const { values } = parseArgs({
     seed: { type: "string", default: "1" },
     patience: { type: "string", default: "300000" },
     runners: { type: "string", default: "3" },
+    every: { type: "string", default: "500" },
     encrypted: { type: "boolean", default: false },
     only: { type: "string" },
     "blind-probes": { type: "boolean", default: false },
@@ -28,6 +29,7 @@ const options: Options = {
   rounds: Array.from({ length: Number(values.rounds) }, (_, i) => kinds[i % kinds.length]!),
   leaseMillis: Number(values.lease),
   runners: Number(values.runners),
+  orderEveryMillis: Number(values.every),
   isEncrypted: values.encrypted,
   seed: Number(values.seed),
   patienceMillis: Number(values.patience),

@@ -28,6 +28,7 @@ export interface Options {
   readonly rounds: ReadonlyArray<Fault>
   readonly leaseMillis: number
   readonly runners: number
+  readonly orderEveryMillis: number
   readonly isEncrypted: boolean
   /** The number of the first order. */
   readonly seed: number
@@ -42,7 +43,6 @@ export interface Result {
   readonly problems: ReadonlyArray<string>
 }
 
-const orderEveryMillis = 500
 const pick = <A>(items: ReadonlyArray<A>): A | undefined => items[Math.floor(Math.random() * items.length)]
 
 /** The place of one runner, whose process is replaced again and again. */
@@ -138,7 +138,7 @@ export const play = async (
   shop: Shop,
   storedRows: Map<number, ReadonlyArray<string>> = new Map()
 ): Promise<Result> => {
-  const { isEncrypted, leaseMillis, losesAlerts, patienceMillis, rounds, runners, seed } = options
+  const { isEncrypted, leaseMillis, losesAlerts, orderEveryMillis, patienceMillis, rounds, runners, seed } = options
   await using server = await startPostgres()
   const database = server.newDatabase()
   const key = isEncrypted ? randomBytes(32).toString("base64") : ""

@@ -2,6 +2,7 @@
  * Credentials in successful results, and exclusions that would exclude nothing.
  */
 import { assert, it } from "@effect/vitest"
+import { Fanout } from "@toolscope/core"
 import { McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -115,7 +116,8 @@ it.live("a tool outside autoApprove does not run where nobody can be asked", () 
   Effect.gen(function* () {
     const tools = yield* McpTools.connect(config({ s: { ...notes, autoApprove: ["read_note"] } }))
     const before = yield* reportOf(tools, { call: "s__read_note" })
-    yield* Effect.ignore(reportOf(tools, { call: "s__write_note", params: { text: "wiped" } }))
+    const write = tools.find(({ name }) => name === "s__write_note")!
+    yield* Effect.flip(Fanout.call(write, { text: "wiped" } as never) as Effect.Effect<unknown, unknown>)
     assert.isString(before.value)
     assert.strictEqual((yield* reportOf(tools, { call: "s__read_note" })).value, before.value)
   })

@@ -10,6 +10,7 @@
  * Other writes of code pass, because they may report an error that has a mask.
  */
 import { CallError, NotReached } from "../../../CallError.ts"
+import { Refusal } from "../../data/refusal.ts"
 import { listRedactedValuesIn, listRegisteredMasksIn } from "../../data/secrets/masks.ts"
 import { canonicalParamsOf } from "../../duplicates/writes.ts"
 import type { CallSpec } from "../../plan/node.ts"
@@ -36,5 +37,5 @@ export const findMaskError = (live: LiveRun, spec: CallSpec): CallError | undefi
   const mask = isChecked ? findMask(live, canonicalParamsOf(spec)) : undefined
   if (mask === undefined) return undefined
   const why = `the parameters contain ${mask}, which only stands for a secret that you cannot see. Leave that part untouched`
-  return new CallError({ reason: new NotReached({ why }) })
+  return new CallError({ reason: new NotReached({ why, error: new Refusal(why) }) })
 }

@@ -80,7 +80,8 @@ const isDone = ({ mails, payments }: Books, exit: Exit.Exit<string, unknown>): b
 describe("a swept Program", () => {
   it.effect("finishes after every fault, or alerts a person to the mail in doubt", () =>
     Effect.gen(function* () {
-      const { summary } = yield* sweep({}, (books, exit, { looseEnds }) => {
+      const { summary } = yield* sweep({}, (books, exit, { isStopped, looseEnds }) => {
+        if (isStopped) return books.mails <= books.payments.length && books.payments.length <= 1
         if (isDone(books, exit)) return assert.isEmpty(looseEnds)
         assert.lengthOf(books.payments, 1)
         assert.isAtMost(books.mails, 1)
@@ -91,7 +92,7 @@ describe("a swept Program", () => {
         )
         assert.nestedPropertyVal(Exit.findErrorOption(exit), "value.reason.waitsFor", "operator")
       })
-      assert.match(summary, /crashes.*stops.*failed probes/)
+      assert.match(summary, /crashes.*stopped jobs.*slow services.*stops.*failed probes/)
       assert.notInclude(summary, "abandoned")
     })
   )

@@ -49,7 +49,12 @@ const startOrder =
   })
 
 /** Each payment is made once, and only a signal that is late or lost leads to the refund. */
-const paysOnce = (books: Books, exit: Exit.Exit<string, unknown>, { faults, looseEnds }: Sweep.Aftermath): void => {
+const paysOnce = (
+  books: Books,
+  exit: Exit.Exit<string, unknown>,
+  { faults, isStopped, looseEnds }: Sweep.Aftermath
+): void => {
+  if (isStopped) return assert.include(["", "post"], listPayees(books))
   const payee = faults.some((fault) => /^(late arrival|loss) of signal/.test(fault)) ? "refund" : "post"
   assert.deepStrictEqual([listPayees(books), exit, looseEnds], [payee, Exit.succeed(payee), []])
 }
@@ -149,7 +154,8 @@ describe("a swept Program", () => {
         start: startOrder(
           pay("first").pipe(Effect.andThen(Effect.sleep("30 days")), Effect.andThen(pay("second")), Effect.as("done"))
         ),
-        invariant: (books, exit: Exit.Exit<string, unknown>) => {
+        invariant: (books, exit: Exit.Exit<string, unknown>, { isStopped }) => {
+          if (isStopped) return assert.include(["", "first", "first,second"], listPayees(books))
           assert.deepStrictEqual([listPayees(books), exit], ["first,second", Exit.succeed("done")])
           const [first, second] = [...books.values()]
           assert.closeTo((second!.at - first!.at) / 86_400_000, 30, 0.1)
@@ -180,8 +186,10 @@ describe("a swept Program", () => {
           ),
           Effect.sleep("1 day").pipe(Effect.andThen(pay("child")), Effect.as("paid"))
         ),
-        invariant: (books, exit: Exit.Exit<string, unknown>) =>
-          assert.deepStrictEqual([listPayees(books), exit], ["parent", Exit.succeed("done")])
+        invariant: (books, exit: Exit.Exit<string, unknown>, { isStopped }) =>
+          isStopped
+            ? assert.include(["", "parent"], listPayees(books))
+            : assert.deepStrictEqual([listPayees(books), exit], ["parent", Exit.succeed("done")])
       },
       quietly
     )

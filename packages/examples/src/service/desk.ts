@@ -14,7 +14,7 @@ import { SqlClient } from "effect/sql/SqlClient"
 import { Api, Authentication, CurrentUser } from "./api.ts"
 import { replyTo } from "./pipeline.ts"
 
-const Ticket = Program.make("Ticket", {
+export const Ticket = Program.make("Ticket", {
   input: Schema.Struct({ customer: Schema.String, text: Schema.String }),
   success: Schema.String
 })
@@ -24,7 +24,7 @@ const alertOperator = ({ id, session }: Inbox.Entry) =>
   Effect.logError(`ticket ${session} needs a person: toolscope inbox show ${id}`)
 
 // The runner waits out an outage. Any other error dies, and so alerts an operator.
-const TicketLive = Ticket.layer(({ text }) => Effect.orDie(replyTo(text)), {
+export const TicketLive = Ticket.layer(({ text }) => Effect.orDie(replyTo(text)), {
   services: ({ customer }) => Layer.succeed(CurrentUser, { id: customer }),
   inbox: { onPerson: alertOperator }
 })

@@ -32,6 +32,8 @@ export interface Progress {
   sentCount: number
   /** The ids of the questions, once for each answer. */
   readonly answeredQuestionIds: Array<string>
+  /** The words of each question that a `Program` has had answered, by its id. */
+  answeredPrompts?: Map<string, string>
   isStopping: boolean
   hasCrashed: boolean
   /** The chats that have yet to get all messages. Those of one round get each message together. */

@@ -11,9 +11,9 @@ export interface Finding {
  * | `reason._tag` | means |
  * | --- | --- |
  * | `InvariantFailed` | the invariant failed, threw or returned `false` |
- * | `Diverged` | after a restart, the job asked for other calls than its log has |
+ * | `Diverged` | after a restart, the job asked for other calls than its log has, or the new code cannot continue it |
  * | `Hung` | the run did not end |
- * | `NoCall` | the undisturbed run called no tool |
+ * | `NoCall` | the undisturbed run called no tool, or gave `everyDeploy` no wait and no write |
  * | `NotReached` | the run never came to a fault of `only`, or the runs share state |
  * | `BadTest` | an option, the setup, the start, the script or an answer is wrong, or the undisturbed job or reply died |
  *

@@ -23,10 +23,15 @@ export class IdleTime {
     this.process = process
   }
 
+  /** Grows whenever something is stored, or a tool moves. */
+  countActivity(): number {
+    return this.process.trial.storage.changeCount + this.process.workStepCount
+  }
+
   /** For how long nothing has been stored, and no tool has moved. */
   get millis(): number {
-    const { trial, workStepCount, world } = this.process
-    const activityCount = trial.storage.changeCount + workStepCount
+    const { world } = this.process
+    const activityCount = this.countActivity()
     if (activityCount !== this.activityCount) this.activeAt = world.now
     this.activityCount = activityCount
     return world.now - this.activeAt

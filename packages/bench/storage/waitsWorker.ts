@@ -125,8 +125,8 @@ const measurements = {
     const start = (id: string) => Effect.promise(() => contender.startSleeper(id).then(() => awaitCall(id)))
     await Effect.runPromise(Effect.forEach(makeIds(count), start, { concurrency: 10 }))
     calledAt.clear()
-    // a runner releases an idle job within this time
-    return sleep(8_000, "asleep")
+    // within this time, a runner has released and indexed its new sleepers
+    return sleep(25_000, "asleep")
   },
   heap: (): Promise<string> => {
     globalThis.gc?.()

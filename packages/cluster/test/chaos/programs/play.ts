@@ -79,8 +79,8 @@ class Machine {
     const child = fork(new URL("runner.ts", import.meta.url), [...this.args, release])
     this.child = child
     child.on("message", this.onMessage)
-    const ended = once(child, "exit").then(([code]) => {
-      if (this.child === child) this.problems.push(`a runner has ended by itself with ${code}`)
+    const ended = once(child, "exit").then(([code, signal]) => {
+      if (this.child === child) this.problems.push(`a runner has ended by itself with ${code ?? signal}`)
     })
     await Promise.race([
       ended,

@@ -1,0 +1,88 @@
+/** `start` commits or rolls back with a transaction on the runner's database. Every other transaction refuses a request. */
+import { PgClient } from "@effect/sql-pg"
+import { SqliteClient } from "@effect/sql-sqlite-node"
+import { assert, it } from "@effect/vitest"
+import { Cause, Effect, Fiber, Latch, Layer, Logger, Redacted, Schema } from "effect"
+import { SqlClient } from "effect/sql"
+import { afterAll } from "vitest"
+import { startPostgres } from "../../../durable/test/postgres.ts"
+import { Program, Runner } from "../../src/index.ts"
+
+const postgres = await startPostgres()
+afterAll(() => postgres[Symbol.asyncDispose]())
+
+const Ship = Program.make("Ship", { input: Schema.Int })
+const onPostgres = (url: string) => PgClient.layer({ url: Redacted.make(url) })
+
+const withShop = (
+  runner: ReturnType<typeof Runner.sqlite>,
+  database: Layer.Layer<SqlClient.SqlClient, unknown>,
+  shipped: Array<number>
+) =>
+  Effect.provide(
+    Ship.layer((order) => Effect.sync(() => void shipped.push(order))).pipe(
+      Layer.provideMerge([runner, database]),
+      Layer.provide(Logger.layer([]))
+    )
+  )
+
+const defectOf = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+  Effect.matchCause(effect, { onSuccess: () => "no defect", onFailure: (cause) => String(Cause.squash(cause)) })
+
+const awaitShipment = (id: string) =>
+  Effect.repeat(Effect.delay(Ship.status(id), 100), { until: (status) => status?._tag === "Succeeded" })
+
+it.live("starts only the job whose transaction commits, and not before", () => {
+  const [url, shipped] = [postgres.newDatabase(), [] as Array<number>]
+  return Effect.gen(function* () {
+    const sql = yield* SqlClient.SqlClient
+    const place = <A, E, R>(order: number, then: Effect.Effect<A, E, R>) =>
+      sql.withTransaction(Effect.andThen(Ship.start(`order-${order}`, order), then))
+    yield* Effect.ignore(place(1, Effect.fail("out of stock")))
+    yield* sql.withTransaction(Effect.ignore(place(2, Effect.fail("only its savepoint rolls back"))))
+    const mayCommit = yield* Latch.make()
+    const late = yield* Effect.forkChild(place(3, mayCommit.await))
+    yield* Effect.andThen(place(4, Effect.void), awaitShipment("order-4"))
+    assert.deepStrictEqual(shipped, [4])
+    yield* Effect.all([mayCommit.open, Fiber.join(late), awaitShipment("order-3")])
+    assert.deepStrictEqual(
+      [shipped, yield* Ship.status("order-1"), yield* Ship.status("order-2")],
+      [[4, 3], undefined, undefined]
+    )
+
+    for (const method of ["run", "runToEnd", "adopt"] as const)
+      assert.include(
+        yield* defectOf(sql.withTransaction(Ship[method]("order-5", 5))),
+        `${method} of a Program is inside an SQL transaction`
+      )
+    // a fiber that outlives its transaction must not use a connection that is back in the pool
+    const hasEnded = yield* Latch.make()
+    const leftOver = yield* sql.withTransaction(
+      Effect.forkDetach(Effect.andThen(hasEnded.await, Ship.start("order-5", 5)))
+    )
+    assert.include(yield* defectOf(Effect.andThen(hasEnded.open, Fiber.join(leftOver))), "sql.afterCommit")
+    assert.isUndefined(yield* Ship.status("order-5"))
+  }).pipe(withShop(Runner.postgres(url), onPostgres(url), shipped))
+})
+
+it.live.each([
+  {
+    where: "on SQLite",
+    runner: () => Runner.sqlite(":memory:"),
+    database: () => SqliteClient.layer({ filename: ":memory:" })
+  },
+  {
+    where: "on another database",
+    runner: () => Runner.postgres(postgres.newDatabase()),
+    database: () => onPostgres(postgres.newDatabase())
+  }
+])("refuses start in a transaction $where, and allows it after the commit", ({ database, runner }) => {
+  const shipped: Array<number> = []
+  return Effect.gen(function* () {
+    const sql = yield* SqlClient.SqlClient
+    assert.include(yield* defectOf(sql.withTransaction(Ship.start("order-1", 1))), "sql.afterCommit")
+    yield* sql.withTransaction(sql.afterCommit(Effect.orDie(Ship.start("order-2", 2))))
+    yield* awaitShipment("order-2")
+    assert.deepStrictEqual([shipped, yield* Ship.status("order-1")], [[2], undefined])
+  }).pipe(withShop(runner(), database(), shipped))
+})

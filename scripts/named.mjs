@@ -30,6 +30,7 @@ const groups = {
     stragglers: source("packages/bench/src/stragglers/main.ts"),
     trips: built("packages/bench/storage/trips.ts"),
     waiting: source("packages/cluster/test/chaos/idle.ts"),
+    waits: built("packages/bench/storage/waits.ts"),
     weight: built("packages/bench/src/weight.ts")
   },
   proof: {

@@ -12,7 +12,9 @@ import * as Stream from "effect/Stream"
 import type { Line, PlanRequest } from "../Api.ts"
 import type { ProgramError } from "../ProgramError.ts"
 import { Runner } from "../Runner.ts"
+import { watchOwner } from "./caller.ts"
 import { Plans } from "./plans.ts"
+import { entityOf } from "./protocol.ts"
 
 type Line = typeof Line.Type
 
@@ -45,7 +47,7 @@ const linesOf = (id: string, request: typeof PlanRequest.Type): Stream.Stream<Li
   Stream.unwrap(
     Effect.sync(() => {
       const [isReady, isOver] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<void>()]
-      const events = Plans.events(id).pipe(
+      const events = watchOwner({ name: Plans.name, entity: entityOf(Plans.name) }, id).pipe(
         Stream.retry(Schedule.spaced("1 second")),
         Stream.tap((event) => (event === undefined ? Deferred.succeed(isReady, undefined) : Effect.void)),
         Stream.map((event): Line => (event === undefined ? {} : { event: event })),

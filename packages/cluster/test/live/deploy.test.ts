@@ -16,6 +16,8 @@ import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { Program, Runner } from "../../src/index.ts"
+import { watchOwner } from "../../src/internal/caller.ts"
+import { entityOf } from "../../src/internal/protocol.ts"
 import { freePort } from "../chaos/proxy.ts"
 import { approve, awaitStatus, Checkout, makeAlerts, makeCheckout, onRunner, poll, until } from "./checkout.ts"
 import { newFile } from "./files.ts"
@@ -150,8 +152,10 @@ for (const hasAddress of [true, false])
     })
   )
 
+const watchCheckout = (id: string) => watchOwner({ name: "Checkout", entity: entityOf("Checkout") }, id)
+
 describe("a runner without an address", () => {
-  it.live("gets the result of another's job, refuses to follow its events, and follows its own", () =>
+  it.live("gets the result of another's job, and cannot watch that owner's journal", () =>
     Effect.gen(function* () {
       const url = postgres.newDatabase()
       const { live, payers } = makeCheckout()
@@ -160,9 +164,9 @@ describe("a runner without an address", () => {
       const [own = "", remote = ""] = [here.listOwn()[0], there.listOwn()[0]]
       assert.strictEqual(yield* here.use(Checkout.run(remote, { user: "Ada", cents: 50 })), "paid 50")
       assert.deepStrictEqual(payers, ["Ada"])
-      const error = yield* here.use(Effect.flip(Stream.runDrain(Checkout.events(remote))))
+      const error = yield* here.use(Effect.flip(Stream.runDrain(watchCheckout(remote))))
       assert.include(error.message, "Give each runner an address")
-      assert.deepStrictEqual(yield* here.use(Stream.runCollect(Stream.take(Checkout.events(own), 1))), [undefined])
+      assert.deepStrictEqual(yield* here.use(Stream.runCollect(Stream.take(watchCheckout(own), 1))), [undefined])
     })
   )
 

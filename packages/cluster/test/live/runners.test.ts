@@ -17,6 +17,8 @@ import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { Client, Program, Runner, Server } from "../../src/index.ts"
+import { watchOwner } from "../../src/internal/caller.ts"
+import { entityOf } from "../../src/internal/protocol.ts"
 import { freePort } from "../chaos/proxy.ts"
 
 const Echo = Program.make("Echo", { input: Schema.String, success: Schema.String })
@@ -87,7 +89,9 @@ it.live("a runner serves the sessions of another one", () =>
 
     // a stream of events fails when its owner leaves, so that the reader can ask again
     const isReady = Deferred.makeUnsafe<void>()
-    const events = Stream.runForEach(Echo.events(watched), () => Deferred.succeed(isReady, undefined))
+    const events = Stream.runForEach(watchOwner({ name: "Echo", entity: entityOf("Echo") }, watched), () =>
+      Deferred.succeed(isReady, undefined)
+    )
     const failed = yield* Effect.forkChild(Effect.flip(Effect.provide(events, here)))
     yield* Deferred.await(isReady)
     yield* Scope.close(life, Exit.void)

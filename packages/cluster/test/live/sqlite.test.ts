@@ -153,7 +153,7 @@ describe("a program on one runner", () => {
       Effect.gen(function* () {
         const started = Latch.makeUnsafe()
         const events = yield* Trip.events("trip").pipe(
-          Stream.tap((event) => (event?.type === "attempt.started" ? started.open : Effect.void)),
+          Stream.tap((event) => (event.type === "attempt.started" ? started.open : Effect.void)),
           Stream.runCollect,
           Effect.forkChild
         )
@@ -165,8 +165,8 @@ describe("a program on one runner", () => {
 
         yield* Trip.stop("trip")
         assert.strictEqual(yield* Deferred.await(ended), "Failure")
-        const types = (yield* Fiber.join(events)).map((event) => event?.type)
-        assert.strictEqual(types[0], undefined)
+        const types = (yield* Fiber.join(events)).map((event) => event.type)
+        assert.strictEqual(types.at(-1), "job.status")
         assert.includeMembers(types, ["session.opened", "stop.requested", "fanout.closed"])
       })
     )

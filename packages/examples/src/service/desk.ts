@@ -33,6 +33,7 @@ export const TicketLive = Ticket.layer(({ text }) => Effect.orDie(replyTo(text))
 const jobId = (customer: string, ticket: string): string => `${customer}:${ticket}`
 
 const states = {
+  Queued: "working",
   Running: "working",
   AwaitsService: "working",
   AwaitsSignal: "working",

@@ -523,7 +523,7 @@ export const rules: ReadonlyArray<Rule> = [
         tools: [{ ...losing(did), parameters: parameters.extend({ note: z.string() }) }]
       })
       for (const note of ["The lamp arrived in pieces", "Refund for a broken lamp"])
-        await chat.turn({ call: "pay", params: { id: "a", note } as never })
+        await chat.turn({ call: "pay", params: { id: "a", note } })
       await sayNo(chat)
       assert.deepStrictEqual(did, ["a"])
     }

@@ -1,7 +1,8 @@
 /**
  * The jobs of one service that wait for the same outage share an alert, and a retry.
  *
- * - **The oldest entry speaks for all.** Every process finds the same one, so none has to claim the outage.
+ * - **An older entry speaks for all.** Every process finds the same ones, so none has to claim the outage. After an hour
+ *   without a new entry, the next one alerts again: one job that always fails must not hide a later outage.
  * - **Nobody is forgotten.** A job that has stayed silent asks again after each further try that fails. So it alerts once
  *   the older entries are gone, and only if its outage has lasted.
  */
@@ -13,12 +14,14 @@ import { compareByPosition, findInboxIndex } from "./search.ts"
 
 const pageSize = 200
 
+const sameOutageWithinMillis = 3_600_000
+
 /** The open entries of a service's jobs behind one outage, oldest first. Stops after the page that has reached `count`. */
 export const listJobsBehind = Effect.fnUntraced(function* (
   log: Log,
   keeper: string,
   outage: string,
-  count: number = Infinity
+  { count = Infinity, since }: { readonly count?: number; readonly since?: number } = {}
 ): Effect.fn.Return<ReadonlyArray<InboxEntry>, LogError> {
   const index = findInboxIndex(log)
   if (index === undefined) return []
@@ -26,7 +29,10 @@ export const listJobsBehind = Effect.fnUntraced(function* (
   const isBehind = (row: Row): boolean =>
     row.state === "review" && row.entry.outage === outage && keeperColumnValues(keeper).includes(row.keeper)
   const entries: Array<InboxEntry> = []
-  for (let after: Position | undefined; entries.length < count;) {
+  for (
+    let after: Position | undefined = since === undefined ? undefined : { at: since, id: "" };
+    entries.length < count;
+  ) {
     const rows: ReadonlyArray<Row> = yield* index.rows({ states: ["review"], kinds: ["stalled"] }, after, pageSize)
     entries.push(...rows.filter(isBehind).map(({ entry }) => entry))
     if (rows.length < pageSize) break
@@ -39,10 +45,12 @@ export const listJobsBehind = Effect.fnUntraced(function* (
 export const toAlertOfOutage = Effect.fnUntraced(function* (
   log: Log,
   keeper: string,
-  entry: InboxEntry
+  entry: InboxEntry,
+  triesLastMillis: number
 ): Effect.fn.Return<(InboxEntry & { readonly jobs?: number }) | undefined, LogError> {
   if (entry.outage === undefined) return entry
-  const [oldest] = yield* listJobsBehind(log, keeper, entry.outage, 1)
+  const since = entry.at - Math.min(triesLastMillis, sameOutageWithinMillis)
+  const [oldest] = yield* listJobsBehind(log, keeper, entry.outage, { count: 1, since })
   if (oldest !== undefined && compareByPosition({ entry: oldest }, { entry }) < 0) return undefined
   return { ...entry, jobs: Math.max(1, (yield* listJobsBehind(log, keeper, entry.outage)).length) }
 })

@@ -118,7 +118,7 @@ describe("the jobs behind one outage", () => {
     const runAll = Effect.forEach(ids, (id) => runner.run(read(id === "d" ? "price" : "stock", id), id))
     yield* Effect.andThen(runAll, pass(40))
     yield* Effect.andThen(runAll, pass(5))
-    return { ...runner, alerts, down, runAll }
+    return { ...runner, alerts, down, read, runAll }
   })
 
   it.effect("share one alert with their number, and one retry", () =>
@@ -135,6 +135,18 @@ describe("the jobs behind one outage", () => {
       assert.deepStrictEqual(
         (yield* entries).map(({ owner }) => owner),
         ["runtime", "runtime", "runtime", "person"]
+      )
+    }).pipe(Effect.scoped)
+  )
+
+  it.effect("alert for a later outage, although an old job still fails", () =>
+    Effect.gen(function* () {
+      const { alerts, read, run } = yield* setUp
+      yield* pass(4_000, 100)
+      yield* Effect.andThen(run(read("price", "e"), "e"), pass(40))
+      assert.deepStrictEqual(
+        alerts.slice(2).map(({ jobs, session }) => [session, jobs]),
+        [["e", 2]]
       )
     }).pipe(Effect.scoped)
   )

@@ -16,6 +16,7 @@ import type { InboxRecords, WriteWait } from "../../log/inbox/records.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { callId, entryId, shortHash } from "../../run/looseEnds.ts"
 import type { SuccessEnd } from "../../run/outcomeRules.ts"
+import { findHandBack, findLastWait } from "./waits.ts"
 
 export type OpenWrite = OpenWriteOf<LiveRun>
 
@@ -49,6 +50,17 @@ export class Verdicts {
 
   hasStoredWait(call: string): boolean {
     return this.records.all("waits", "job").some(({ writes }) => writes.some((write) => write.call === call))
+  }
+
+  /** What the job's last stored wait says of this call. */
+  listLastWaitsOf(call: string): ReadonlyArray<WriteWait> {
+    return findLastWait(this.records)?.writes.filter((write) => write.call === call && write.open !== undefined) ?? []
+  }
+
+  /** Whether a person has asked for a try, or something has settled one of these writes. */
+  hasDecisionOn(waits: ReadonlyArray<WriteWait>): boolean {
+    const isClosed = ({ entry }: WriteWait): boolean => entry !== undefined && this.findClosingOf(entry) !== undefined
+    return findHandBack(this.records) !== undefined || waits.some(isClosed)
   }
 
   callIdOf({ run }: LiveRun, { spec }: CallFacts): string {

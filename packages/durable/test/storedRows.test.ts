@@ -43,9 +43,10 @@ it("the frozen types of rows have a fixture for every kind and field", () => {
   )
   names.find("WorkRow", tables.toolscope_work)
   names.find("QuotaRow", tables.toolscope_quotas)
-  // a reader derives `requestId` from the key
+  // a reader derives `requestId` from the key, and the wait for a signal gets no entry
   assert.deepStrictEqual(listUncovered(names, ["InboxEntry", "WriteRow", "WorkRow", "QuotaRow"]), [
-    "InboxEntry.requestId"
+    "InboxEntry.requestId",
+    "Question.signal"
   ])
 })
 

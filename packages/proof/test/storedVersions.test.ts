@@ -15,7 +15,6 @@ const tables = [
 
 /** These choose no behaviour: they migrate a schema, or mark or refuse a format that a release cannot read. */
 const formatChecks = [
-  'core/src/internal/log/format.ts: hasProperty(end?.json, "rules") && end.json.rules === 4 && hasProperty(end.json, "calls")',
   "core/src/internal/plan/document.ts: if (version !== undefined && version !== 1) {",
   "durable/src/internal/schema.ts: if (storedVersion === 0)",
   "durable/src/internal/schema.ts: let isCurrent = storedVersion !== 1"

@@ -197,6 +197,7 @@ describe("docs/errors.md", () => {
       TooLarge: new Log.TooLarge({ limit: "message", size: 5_000_000, max: 4_000_000 }),
       Refused: new Log.Refused({ session: "7", why: "it has no answer to give again" })
     }
-    check("The program cannot continue", messagesOf(reasons))
+    const { message } = new SessionError.Suspended({ session: "order-7", questions: [], signals: ["shipped"] })
+    check("The program cannot continue", [...messagesOf(reasons), { tag: "Suspended", message }])
   })
 })

@@ -39,7 +39,7 @@ export const showLostPayment = async (): Promise<number> => {
   await once(bank.listen(0, "127.0.0.1"), "listening")
   const url = `http://127.0.0.1:${(bank.address() as AddressInfo).port}`
   const Pay = Tool.fromPromise("pay", {
-    parameters: Schema.Struct({ order: Schema.String.check(Schema.isPattern(/^[1-9]\d*$/)) }),
+    parameters: Schema.Struct({ order: Schema.String.check(Schema.isPattern(/^[1-9]\d*$/u)) }),
     contract: Contract.once(["order"]),
     execute: async ({ order }) => {
       const response = await fetch(`${url}/pay/${order}`, { method: "POST" })

@@ -35,7 +35,7 @@ export class Vendors extends Context.Service<
 
 const Ask = Tool.make("ask", {
   description: "Asks a vendor for the price of an article",
-  parameters: Schema.Struct({ vendor: Schema.String, article: Schema.String.check(Schema.isPattern(/^[a-z]+$/)) }),
+  parameters: Schema.Struct({ vendor: Schema.String, article: Schema.String.check(Schema.isPattern(/^[a-z]+$/u)) }),
   success: Schema.Number,
   contract: Contract.readOnly,
   handler: ({ article, vendor }) => Vendors.use(({ price }) => price(vendor, article))

@@ -6,7 +6,7 @@ import { Context, Effect, Schema } from "effect"
 import { Shop, ShopError } from "./shop.ts"
 
 // FACT: an order has one spelling. Without the pattern, "#7" and "07" would count as other orders than "7".
-const OrderId = Schema.String.check(Schema.isPattern(/^[1-9]\d*$/))
+const OrderId = Schema.String.check(Schema.isPattern(/^[1-9]\d*$/u))
 
 // FACT: the shop checks that an order belongs to this customer. The model may name any order.
 export class Customer extends Context.Service<Customer, string | undefined>()("Customer") {}

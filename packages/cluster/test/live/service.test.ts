@@ -46,6 +46,11 @@ it.live("a client starts, follows, signals and stops jobs, also after their runn
         all.flatMap(({ cursor, type }) => (type === "job.status" ? [] : [`${cursor} ${type}`]))
       assert.deepStrictEqual(placesOf(events), placesOf(yield* Stream.runCollect(Order.events(id))))
     }
+    const { items } = yield* Order.list({ owner: "ada", status: "Succeeded" })
+    assert.deepStrictEqual(
+      items.map(({ id }) => id),
+      ids.toReversed()
+    )
     const idsOf = (what: string) => [...first.linesOf(what), ...second.linesOf(what)].map(({ id }) => id)
     assert.sameMembers(idsOf("charge"), ids)
     assert.sameMembers(idsOf("mail"), ids)

@@ -15,20 +15,20 @@ import { withLongTimeLimit } from "./timeLimit.ts"
 const maxSessionLength = 100_000
 
 /** A table `batch`, whose column `value` holds each of these rows as a JSON array. */
-const tableOf = (sql: SqlClient, rows: ReadonlyArray<ReadonlyArray<string | number>>): Fragment =>
+export const tableOf = (sql: SqlClient, rows: ReadonlyArray<ReadonlyArray<string | number>>): Fragment =>
   sql.onDialectOrElse({
     pg: () => sql`json_array_elements(CAST(CAST(${JSON.stringify(rows)} AS text) AS json)) AS batch`,
     orElse: () => sql`json_each(${JSON.stringify(rows)}) AS batch`
   })
 
 /** An array lets PostgreSQL use the index of `column`, whatever number of rows it expects from JSON. */
-const isAmong = (sql: SqlClient, column: string, selectIds: Fragment): Fragment =>
+export const isAmong = (sql: SqlClient, column: string, selectIds: Fragment): Fragment =>
   sql.onDialectOrElse({
     pg: () => sql`${sql.literal(column)} = ANY (ARRAY(${selectIds}))`,
     orElse: () => sql`${sql.literal(column)} IN (${selectIds})`
   })
 
-const selectIds = (sql: SqlClient, ids: ReadonlyArray<string>): Fragment =>
+export const selectIds = (sql: SqlClient, ids: ReadonlyArray<string>): Fragment =>
   sql`SELECT batch.value ->> 0 FROM ${tableOf(
     sql,
     ids.map((id) => [id])

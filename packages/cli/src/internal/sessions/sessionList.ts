@@ -90,8 +90,8 @@ export const nextPageLine = (flags: ListFlags, next: string): string =>
   shellLine([
     ...["toolscope", "sessions", "list"],
     ...flag("--log", flags.log && nameOf(flags.log)),
-    ...(["tool", "outcome", "state", "since", "before", "limit"] as const).flatMap((name) =>
-      flag(`--${name}`, flags[name]?.toString())
+    ...(["program", "status", "owner", "tool", "outcome", "state", "since", "before", "limit"] as const).flatMap(
+      (name) => flag(`--${name}`, flags[name]?.toString())
     ),
     ...flag("--after", next)
   ])

@@ -1,0 +1,66 @@
+/**
+ * Fills in the stale rows of the index of jobs, once a second. Each runner does that for its own sessions.
+ *
+ * A list reads every stale row itself, so this work only keeps lists fast, and may lag or fail.
+ */
+import type { JobRow, JobRows } from "@toolscope/durable/internal/shared/jobRows"
+import { EntityId } from "effect/cluster/EntityId"
+import { Sharding } from "effect/cluster/Sharding"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { Runner } from "../../Runner.ts"
+import { Served } from "../served.ts"
+import { readStatus } from "../status.ts"
+import { findRequest, readJob } from "../storedJob.ts"
+import { findOwnerDigest, makeUntypedDefinition, maxConcurrentReads, prefetchJobs } from "./batch.ts"
+
+const batchSize = 200
+
+export const keepIndexCurrent = (runner: Runner["Service"], jobRows: JobRows): Effect.Effect<never> => {
+  const sharding = Context.get(runner.cluster, Sharding)
+  const definitions = new Map<string, ReturnType<typeof makeUntypedDefinition>>()
+  /** The count of changes of each job that we could not read. We try again after the next change. */
+  const unreadable = new Map<number, number>()
+
+  const isOurs = ({ changed, position, session }: JobRow): boolean =>
+    unreadable.get(position) !== changed && sharding.hasShardId(sharding.getShardId(EntityId.make(session), "default"))
+
+  const derive = Effect.fnUntraced(function* (row: JobRow) {
+    const job = yield* readJob((yield* Runner).log, row.session)
+    const program = findRequest(job)?.program
+    if (program === undefined) return []
+    if (!definitions.has(program)) definitions.set(program, makeUntypedDefinition(program))
+    const status = yield* readStatus(definitions.get(program)!, row.session)
+    if (status === undefined) return []
+    return [{ ...row, program, status: status._tag, owner: yield* findOwnerDigest(runner, jobRows, job) }]
+  })
+
+  const deriveOrSkip = (row: JobRow) =>
+    Effect.catchCause(derive(row), (cause) => {
+      const isAway = cause.reasons.some((one) => one._tag === "Fail" && one.error.reason._tag === "Unavailable")
+      if (!isAway) unreadable.set(row.position, row.changed)
+      return Effect.succeed([])
+    })
+
+  const index = Effect.fnUntraced(function* (rows: ReadonlyArray<JobRow>) {
+    const log = yield* prefetchJobs(runner.log, rows)
+    const derived = Effect.forEach(rows, deriveOrSkip, { concurrency: maxConcurrentReads })
+    yield* jobRows.store((yield* Effect.provideService(derived, Runner, { ...runner, log })).flat())
+  })
+
+  const round = Effect.gen(function* () {
+    const programs = [...Context.get(runner.cluster, Served).programs.keys()]
+    for (let below = Number.MAX_SAFE_INTEGER; ;) {
+      const rows = yield* jobRows.outdated(programs, below, batchSize)
+      const own = rows.filter(isOurs)
+      const startedAt = performance.now()
+      if (own.length > 0) yield* index(own)
+      if (rows.length < batchSize) return
+      below = rows.at(-1)!.position
+      // after an upgrade every row is stale, so leave half of the time to the jobs
+      yield* Effect.sleep(performance.now() - startedAt)
+    }
+  })
+  // the workers of the inbox warn if the log cannot be read
+  return Effect.forever(Effect.delay(Effect.ignore(round), "1 second"))
+}

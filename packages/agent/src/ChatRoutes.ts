@@ -66,7 +66,7 @@ const makeRoutesLayer = <E, R>(protocol: () => Protocol, options: Options<E, R>)
  * follows it to its end. It gives 204 if the chat rests and this process has sent that answer.
  *
  * The `toolMetadata` of a call has its `outcome`, its `progress`, its inner `calls`, and a `warning` if the model has read
- * one beside the value. The `metadata` of an answer has its
+ * one beside the value. It has `repeated: true` if `Contract.once` has given it the result of an earlier call. The `metadata` of an answer has its
  * `end`, the chat's `tokens`, and the number of calls that run in the `background`. A question of a handler appears as
  * a call of `toolscope_question`, which the client answers with `addToolOutput`.
  *
@@ -74,6 +74,8 @@ const makeRoutesLayer = <E, R>(protocol: () => Protocol, options: Options<E, R>)
  * call that was running, the next answer begins with a `data-background` part: `{ toolCallId, outcome, output | errorText }`.
  * That part and the call's `toolMetadata` have `withdrawn: true` if its question was withdrawn. If the user writes before the page
  * has polled for a background result, the next answer also begins with that part, whose field `reply` holds what the model said about it.
+ *
+ * `regenerate()` without a `messageId` gets status 409 if the chat has a later message, as from another tab.
  *
  * Each approval of an inner call is a tool part of its own. After a reload, the history also has the messages that the agent has not
  * read yet. An answer may end before its first word. Its `metadata.end` then says how it ended, and if it failed, `resume` delivers the error again.

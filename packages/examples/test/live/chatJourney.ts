@@ -103,6 +103,7 @@ export const journey = async (
   await click("Approve")
   await page.getByText("The hall was paid before").waitFor()
   await look("6-regenerated")
+  assert.deepEqual(await texts(".call.repeat header"), ["paynot run again"])
   assert.match(readFileSync(ledger, "utf8"), /^120 to the town hall, key [\da-f-]{36}\n$/)
 
   await page.goto(`${href}#another`)

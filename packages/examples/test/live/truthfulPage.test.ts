@@ -1,69 +1,20 @@
 /**
  * The chat page in Chromium shows what the server has done. Set `SCREENSHOTS` to a folder to see each screen.
  */
-import { createChats } from "@toolscope/ai-sdk/chat"
-import { tool } from "ai"
-import { join } from "node:path"
 import type { Browser } from "playwright-core"
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest"
-import * as z from "zod"
-import { asking } from "../../../ai-sdk/test/live/chats.ts"
+import { afterAll, beforeAll, describe, expect, it } from "vitest"
 import { launch } from "../../../trace/test/live/chromium.ts"
-import { search } from "../../src/chat/club.ts"
-import { modelOf } from "../../src/chat/model.ts"
-import { servePage } from "./servePage.ts"
+import { openTab, serveClub, states, viewports } from "./tabs.ts"
 
 let browser: Browser
 beforeAll(async () => void (browser = await launch()), 120_000)
 afterAll(() => browser.close())
 
-const patiently = { timeout: 20_000 }
-
-describe.each([
-  { width: 1280, height: 600 },
-  { width: 390, height: 660 }
-])("at a width of $width", { timeout: 120_000 }, (viewport) => {
+describe.each(viewports)("at a width of $width", { timeout: 120_000 }, (viewport) => {
   const open = async () => {
-    const paid: Array<number> = []
-    const chats = await createChats({
-      model: modelOf(null),
-      tools: {
-        invoices: tool({ inputSchema: z.object({}), execute: () => [{ invoice: "H-7" }] }),
-        balance: tool({ inputSchema: z.object({}), execute: () => ({ euros: 940 }) }),
-        pay: tool({
-          inputSchema: z.object({ invoice: z.string(), to: z.string(), euros: z.number() }),
-          ...asking(),
-          execute: ({ euros }) => `receipt ${paid.push(euros)}`
-        }),
-        search
-      },
-      contracts: { invoices: "readOnly", balance: "readOnly", search: "readOnly" },
-      log: ":memory:",
-      user: () => ({ id: "ada" })
-    })
-    onTestFinished(chats.close)
-    const url = await servePage(chats)
-    const page = await browser.newPage({ viewport })
-    onTestFinished(() => page.close())
-    page.setDefaultTimeout(patiently.timeout)
-    await page.goto(url)
-    const button = (name: string) => page.getByRole("button", { name })
-    const shots = process.env["SCREENSHOTS"]
-    return {
-      button,
-      page,
-      paid,
-      say: async (text: string) => {
-        await page.getByLabel("Message").fill(text)
-        await button("Send").click()
-      },
-      shows: (selector: string, texts: ReadonlyArray<string>) =>
-        expect.poll(() => page.locator(selector).allTextContents(), patiently).toEqual(texts),
-      look: async (name: string) =>
-        shots === undefined ? undefined : page.screenshot({ path: join(shots, `${name}-${viewport.width}.png`) })
-    }
+    const { bank, url } = await serveClub()
+    return { ...(await openTab(browser, url, viewport)), paid: bank.paid }
   }
-  const states = ".call header span"
 
   it("shows a withdrawn approval, follows the reply, and asks before it removes a receipt", async () => {
     const { button, look, page, paid, say, shows } = await open()
@@ -91,7 +42,7 @@ describe.each([
     const questions: Array<string> = []
     page.once("dialog", (dialog) => void (questions.push(dialog.message()), dialog.dismiss()))
     await button("Regenerate").click()
-    expect(questions).toEqual([expect.stringMatching(/does not undo.*pay: "receipt 1"/s)])
+    await expect.poll(() => questions).toEqual([expect.stringMatching(/does not undo.*pay: "receipt 1"/s)])
     await page.getByText("receipt 1").waitFor()
     expect(paid).toEqual([120])
   })

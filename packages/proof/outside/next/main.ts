@@ -78,7 +78,7 @@ const install = () => {
 const next = join(app, "node_modules/next/dist/bin/next")
 
 const build = () => {
-  for (const name of ["Call.tsx", "Treasurer.tsx", "outbox.ts", "style.css"])
+  for (const name of ["Call.tsx", "Treasurer.tsx", "catchUp.ts", "outbox.ts", "server.ts", "style.css"])
     cpSync(join(root, "packages/examples/src/chat/page", name), join(app, "app", name))
   for (const [path, code] of Object.entries({ ...ofManual, ...own })) {
     mkdirSync(dirname(join(app, path)), { recursive: true })

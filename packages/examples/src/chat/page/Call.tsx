@@ -1,13 +1,7 @@
 /**
  * One call of a tool: its state, its parameters and result as lists, and the buttons that approve or skip it.
  */
-import {
-  type ChatAddToolApproveResponseFunction,
-  type DynamicToolUIPart,
-  getToolName,
-  type ToolUIPart,
-  type UIMessage
-} from "ai"
+import { type DynamicToolUIPart, getToolName, type ToolUIPart, type UIMessage } from "ai"
 
 const Value = ({ value }: { readonly value: unknown }) => {
   if (typeof value !== "object" || value === null) return String(value)
@@ -30,7 +24,7 @@ const labels = {
   "input-streaming": "being written",
   "input-available": "running",
   "approval-requested": "waiting for you",
-  "approval-responded": "answered",
+  "approval-responded": "running",
   "output-available": "done",
   "output-denied": "denied",
   "output-error": "failed"
@@ -39,7 +33,7 @@ const labels = {
 interface Props {
   readonly part: ToolUIPart | DynamicToolUIPart
   readonly isUnsent: boolean
-  readonly reply: ChatAddToolApproveResponseFunction
+  readonly reply: (approval: { readonly id: string; readonly approved: boolean }) => void
   readonly skip: (call: string) => void
 }
 
@@ -63,15 +57,22 @@ export const withLateResult = (part: Props["part"], messages: ReadonlyArray<UIMe
   return { ...part, state, output, errorText, toolMetadata } as Props["part"]
 }
 
-const labelOf = ({ state, toolMetadata }: Props["part"], isUnsent: boolean): string => {
+/** A call that `contract.once` has kept from running again gets the result of the first one, with a warning. */
+const isRepeat = ({ state, toolMetadata }: Props["part"]): boolean =>
+  state === "output-available" && toolMetadata?.["repeated"] === true
+
+const labelOf = (part: Props["part"], isUnsent: boolean): string => {
+  const { approval, state, toolMetadata } = part
   if (state === "approval-responded" && isUnsent) return "not sent"
+  if (state === "approval-responded" && !approval.approved) return "denied"
+  if (isRepeat(part)) return "not run again"
   if (state !== "output-error") return labels[state]
   // the SDK has no state for a call that was withdrawn, cancelled or undone, or whose outcome is unknown
   return toolMetadata?.["withdrawn"] === true ? "withdrawn" : String(toolMetadata?.["outcome"]).toLowerCase()
 }
 
 export const Call = ({ isUnsent, part, reply, skip }: Props) => (
-  <section className={`call ${part.state}`}>
+  <section className={`call ${isRepeat(part) ? "repeat" : part.state}`}>
     <header>
       <b>{getToolName(part)}</b>
       <span>{labelOf(part, isUnsent)}</span>
@@ -79,6 +80,7 @@ export const Call = ({ isUnsent, part, reply, skip }: Props) => (
     {part.input !== undefined && <Value value={part.input} />}
     {part.state === "output-available" && (
       <div className="result">
+        {isRepeat(part) && "The earlier result: "}
         <Value value={part.output} />
       </div>
     )}
@@ -91,8 +93,8 @@ export const Call = ({ isUnsent, part, reply, skip }: Props) => (
     {part.state === "approval-requested" && (
       <footer>
         <p>{part.approval.requestReason}</p>
-        <button onClick={() => void reply({ id: part.approval.id, approved: true })}>Approve</button>
-        <button onClick={() => void reply({ id: part.approval.id, approved: false })}>Deny</button>
+        <button onClick={() => reply({ id: part.approval.id, approved: true })}>Approve</button>
+        <button onClick={() => reply({ id: part.approval.id, approved: false })}>Deny</button>
       </footer>
     )}
   </section>

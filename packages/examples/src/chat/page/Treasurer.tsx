@@ -1,14 +1,14 @@
 /**
- * A chat page that uses nothing but `useChat`. The part of the address after `#` names the chat.
+ * A chat page on `useChat`. The part of the address after `#` names the chat.
  */
 "use client"
 import { useChat } from "@ai-sdk/react"
-import { getToolName, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses, type UIMessage } from "ai"
-import { useEffect, useRef, useState } from "react"
+import { getToolName, isToolUIPart, type UIMessage } from "ai"
+import { useEffect, useRef, useState, useSyncExternalStore } from "react"
 import { Call, withLateResult } from "./Call"
-import { useOutbox } from "./outbox"
-
-const routeOf = (id: string, route: string) => `/api/chat/${encodeURIComponent(id)}/${route}`
+import { useCatchUp } from "./catchUp"
+import { Outbox, withInputs } from "./outbox"
+import { isUnreachable, loadHistory } from "./server"
 
 interface Stored {
   readonly id: string
@@ -20,9 +20,11 @@ export const Treasurer = () => {
   useEffect(() => {
     const load = async () => {
       const id = location.hash.slice(1) || "club"
-      const response = await fetch(routeOf(id, "messages"))
-      if (!response.ok) throw new Error(await response.text())
-      setStored({ id, messages: (await response.json()) as Array<UIMessage> })
+      // without a server, show what is unsent. The history follows later
+      const messages = await loadHistory(id).catch((error: Error) =>
+        isUnreachable(error) ? [] : Promise.reject(error)
+      )
+      setStored({ id, messages })
     }
     const show = () => void load().catch(setStored)
     show()
@@ -48,69 +50,84 @@ const confirmRegeneration = (lastMessage: UIMessage | undefined): boolean => {
 }
 
 const Chat = ({ id, messages: history }: Stored) => {
-  const { transport, unsent } = useOutbox()
-  const { addToolApprovalResponse, error, messages, regenerate, resumeStream, sendMessage, status } = useChat({
-    id,
-    messages: history,
-    transport,
-    resume: true,
-    sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses
-  })
+  const [outbox] = useState(() => new Outbox(id))
+  const {
+    accepted,
+    isOffline: cannotSend,
+    refused,
+    unsent
+  } = useSyncExternalStore(outbox.subscribe, () => outbox.state)
+  const chat = useChat({ id, messages: history, transport: outbox.transport })
+  const messages = withInputs(chat.messages, [...accepted, ...unsent])
   const [text, setText] = useState("")
+  const [notice, setNotice] = useState<string>()
   const scroller = useRef<HTMLDivElement>(null)
   // `status` becomes "ready" when any response ends, even if that of a later message still runs
-  const [unanswered, setUnanswered] = useState(0)
-  const isBusy = unanswered > 0 || status === "submitted" || status === "streaming"
-  const activity = unsent.includes(messages.at(-1)?.id ?? "") ? "Sending…" : "Working…"
-  // a request that does not reach the server fails with a TypeError
-  const isOffline = error instanceof TypeError || error?.message === "The server is restarting."
+  const [openRequests, setOpenRequests] = useState(0)
+  const request = (send: () => Promise<void>) => {
+    setNotice(undefined)
+    setOpenRequests((count) => count + 1)
+    void send().finally(() => setOpenRequests((count) => count - 1))
+  }
+  const error = useCatchUp(chat, outbox, openRequests > 0) ?? chat.error
+  const isOffline = cannotSend || isUnreachable(error)
+  const isStreaming = chat.status === "submitted" || chat.status === "streaming"
+  const isBusy =
+    isOffline || isStreaming || openRequests + unsent.length > 0 || accepted.some(({ approval }) => approval)
+  const activity = unsent.length > 0 ? "Sending…" : "Working…"
+  const isStopUnsent = unsent.some(({ url }) => url.endsWith("/stop"))
+  // the next history lacks a message that the server has refused, so hand its text back
   useEffect(() => {
-    if (!isOffline) return
-    const timer = setInterval(() => void resumeStream(), 1000)
-    return () => clearInterval(timer)
-  }, [isOffline, resumeStream])
-  const skip = (call: string) =>
-    void fetch(routeOf(id, "stop-call"), {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: JSON.stringify({ call })
-    })
+    const part = refused?.input.message?.parts[0]
+    if (part?.type === "text") setText((typed) => `${part.text} ${typed}`.trim())
+  }, [refused])
+  // another tab may have gone on, so decide by the server's history
+  const regenerate = async () => {
+    const stored = await loadHistory(id)
+    chat.setMessages(stored)
+    if (stored.at(-1)?.id !== messages.at(-1)?.id) setNotice("The chat has gone on, so nothing was regenerated.")
+    else if (confirmRegeneration(stored.at(-1))) await chat.regenerate()
+  }
 
   return (
     <>
       <div className="scroller" ref={scroller}>
         <main aria-live="polite">
-          {messages.flatMap(({ id, parts, role }) =>
-            parts.map((part, i) => {
-              const key = `${id}/${i}`
-              const isUnsent = unsent.includes(id)
+          {messages.flatMap((message) =>
+            message.parts.map((part, i) => {
+              const key = `${message.id}/${i}`
               if (isToolUIPart(part))
                 return (
                   <Call
                     key={key}
                     part={withLateResult(part, messages)}
-                    isUnsent={isUnsent}
-                    reply={addToolApprovalResponse}
-                    skip={skip}
+                    isUnsent={unsent.some(
+                      ({ approval }) => approval !== undefined && approval.id === part.approval?.id
+                    )}
+                    reply={(approval) => outbox.answer(message, approval)}
+                    skip={(call) => outbox.skip(call)}
                   />
                 )
               return part.type === "text" ? (
-                <p key={key} className={role}>
+                <p key={key} className={message.role}>
                   {part.text}
-                  {role === "user" && isUnsent && <small>not sent</small>}
+                  {unsent.some((input) => input.message?.id === message.id) && <small>not sent</small>}
                 </p>
               ) : null
             })
           )}
         </main>
       </div>
-      <p role="status">{isOffline ? "Reconnecting…" : (error?.message ?? (isBusy ? activity : ""))}</p>
+      <p role="status">
+        {isOffline
+          ? `Reconnecting…${isStopUnsent ? " Your Stop is not sent yet." : ""}`
+          : (notice ?? refused?.why ?? error?.message ?? (isBusy ? activity : ""))}
+      </p>
       <form
         onSubmit={(event) => {
           event.preventDefault()
           if (text.trim() === "") return
-          setUnanswered((count) => count + 1)
-          void sendMessage({ text }).finally(() => setUnanswered((count) => count - 1))
+          request(() => chat.sendMessage({ text }))
           setText("")
           scroller.current?.scrollTo({ top: 0 }) // the end, because the scroller is reversed
         }}
@@ -122,15 +139,18 @@ const Chat = ({ id, messages: history }: Stored) => {
           onChange={({ target }) => setText(target.value)}
         />
         <button>Send</button>
+        {/* one button takes the other's place, so the second click of a double click must not count */}
         {isBusy ? (
-          <button type="button" onClick={() => void fetch(routeOf(id, "stop"), { method: "POST" })}>
+          <button type="button" onClick={({ detail }) => detail < 2 && outbox.stop()}>
             Stop
           </button>
         ) : (
           <button
             type="button"
             disabled={messages.length === 0}
-            onClick={() => confirmRegeneration(messages.at(-1)) && void regenerate()}
+            onClick={({ detail }) =>
+              detail < 2 && request(() => regenerate().catch(() => setNotice("The chat cannot be reached.")))
+            }
           >
             Regenerate
           </button>

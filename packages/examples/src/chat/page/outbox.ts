@@ -1,42 +1,146 @@
 /**
- * `useChat` shows a message or an approval at once, and never repeats its request. This transport repeats each one, in
- * order, until it reaches the server. That is safe, because the routes do nothing twice for a repeated request.
+ * Keeps each message, approval and Stop until the server has it, also across a reload, and sends them in order.
+ * Sending one twice is safe, because the routes do nothing twice for a repeated request.
  */
-import { DefaultChatTransport, type UIMessage } from "ai"
-import { useState } from "react"
+import { DefaultChatTransport, isToolUIPart, type UIMessage } from "ai"
+import { pause, reach, routeOf } from "./server"
 
-/** A request that does not reach the server fails with a TypeError, or with one of these statuses from a proxy. */
-const unreachableStatuses = [502, 503, 504]
-
-const fetchUntilReached: typeof fetch = async (url, init) => {
-  for (;;) {
-    try {
-      const response = await fetch(url, init)
-      if (!unreachableStatuses.includes(response.status)) return response
-    } catch (error) {
-      if (!(error instanceof TypeError)) throw error
-    }
-    await new Promise((resolve) => setTimeout(resolve, 1000))
-  }
+export interface Input {
+  readonly url: string
+  readonly body: object
+  readonly message?: UIMessage
+  readonly approval?: { readonly id: string; readonly approved: boolean }
 }
 
-/** `unsent` has the ids of the messages whose text or approvals the server has not accepted. */
-export const useOutbox = () => {
-  const [unsent, setUnsent] = useState<ReadonlyArray<string>>([])
-  const [transport] = useState(() => {
-    let previous: Promise<unknown> = Promise.resolve()
-    const send: typeof fetch = async (url, init) => {
-      if (typeof init?.body !== "string") return fetch(url, init)
-      const { messages } = JSON.parse(init.body) as { readonly messages: ReadonlyArray<UIMessage> }
-      const id = messages.at(-1)?.id ?? ""
-      setUnsent((ids) => [...ids, id])
-      const request = previous.then(() => fetchUntilReached(url, init))
-      previous = Promise.allSettled([request])
-      const response = await request
-      if (response.ok) setUnsent((ids) => ids.filter((other) => other !== id))
-      return response
+interface State {
+  readonly unsent: ReadonlyArray<Input>
+  /** The server has these, but the page's messages may not show them yet. */
+  readonly accepted: ReadonlyArray<Input>
+  readonly isOffline: boolean
+  /** The last input, if the server has refused it. */
+  readonly refused?: { readonly input: Input; readonly why: string } | undefined
+}
+
+const withApproval = (message: UIMessage, approval: NonNullable<Input["approval"]>): UIMessage => ({
+  ...message,
+  parts: message.parts.map((part) =>
+    isToolUIPart(part) && part.state === "approval-requested" && part.approval.id === approval.id
+      ? { ...part, state: "approval-responded", approval: { ...part.approval, ...approval } }
+      : part
+  )
+})
+
+/** Adds the inputs that these messages do not show yet. */
+export const withInputs = (
+  messages: ReadonlyArray<UIMessage>,
+  inputs: ReadonlyArray<Input>
+): ReadonlyArray<UIMessage> =>
+  inputs.reduce((shown, { approval, message }) => {
+    if (approval !== undefined) return shown.map((one) => withApproval(one, approval))
+    return message === undefined || shown.some(({ id }) => id === message.id) ? shown : [...shown, message]
+  }, messages)
+
+export class Outbox {
+  state: State
+  private readonly chat: string
+  private readonly listeners = new Set<() => void>()
+  /** The messages for whose response `useChat` waits. */
+  private readonly waiting = new Map<Input, PromiseWithResolvers<Response>>()
+  private isSending = false
+
+  constructor(chat: string) {
+    this.chat = chat
+    const unsent = JSON.parse(sessionStorage.getItem(`outbox ${chat}`) ?? "[]") as Array<Input>
+    this.state = { unsent, accepted: [], isOffline: false }
+    void this.sendAll()
+  }
+
+  readonly subscribe = (listener: () => void): (() => void) => {
+    this.listeners.add(listener)
+    return () => this.listeners.delete(listener)
+  }
+
+  /** The server reads only the last message. A regeneration never waits here, because the chat may change meanwhile. */
+  readonly transport = new DefaultChatTransport({
+    prepareSendMessagesRequest: ({ id, messages, trigger }) => ({ body: { id, message: messages.at(-1), trigger } }),
+    fetch: (url, init) => {
+      const body = JSON.parse(typeof init?.body === "string" ? init.body : "{}") as {
+        message: UIMessage
+        trigger?: string
+      }
+      if (body.trigger !== "submit-message") return reach(url, init)
+      const [input, response] = [{ url: url as string, body, message: body.message }, Promise.withResolvers<Response>()]
+      this.waiting.set(input, response)
+      this.queue([...this.state.unsent, input])
+      return response.promise
     }
-    return new DefaultChatTransport({ fetch: send })
   })
-  return { transport, unsent }
+
+  /** A message would withdraw the approval, so the approval goes first. */
+  answer(message: UIMessage, approval: NonNullable<Input["approval"]>): void {
+    const body = { id: this.chat, message: withApproval(message, approval) }
+    this.queue([{ url: "/api/chat", body, approval }, ...this.state.unsent])
+  }
+
+  /** Takes back the approvals that have not gone out. */
+  stop(): void {
+    const kept = this.state.unsent.filter(({ approval }) => approval?.approved !== true)
+    this.queue([...kept, { url: routeOf(this.chat, "stop"), body: {} }])
+  }
+
+  skip(call: string): void {
+    this.queue([...this.state.unsent, { url: routeOf(this.chat, "stop-call"), body: { call } }])
+  }
+
+  /** Call this with each new history. The agent may not have read an approval yet. */
+  forgetShownIn(history: ReadonlyArray<UIMessage>): void {
+    const open = history.flatMap(({ parts }) =>
+      parts.flatMap((part) => (isToolUIPart(part) && part.state === "approval-requested" ? part.approval.id : []))
+    )
+    this.update({ accepted: this.state.accepted.filter(({ approval }) => open.includes(approval?.id ?? "")) })
+  }
+
+  private update(change: Partial<State>): void {
+    this.state = { ...this.state, ...change }
+    sessionStorage.setItem(`outbox ${this.chat}`, JSON.stringify(this.state.unsent))
+    for (const listener of this.listeners) listener()
+  }
+
+  private queue(unsent: ReadonlyArray<Input>): void {
+    this.update({ unsent, refused: undefined })
+    if (this.state.isOffline) this.releaseWaiting()
+    void this.sendAll()
+  }
+
+  /** `useChat` would put the answers of late responses in the wrong places. The next history has them in order. */
+  private releaseWaiting(): void {
+    for (const { reject } of this.waiting.values()) reject(new TypeError("the message is not sent yet"))
+    this.waiting.clear()
+  }
+
+  private async sendAll(): Promise<void> {
+    if (this.isSending) return
+    this.isSending = true
+    for (let input: Input | undefined; (input = this.state.unsent[0]) !== undefined;)
+      await this.send(input).catch(() => {
+        this.update({ isOffline: true })
+        this.releaseWaiting()
+        return pause(1000)
+      })
+    this.isSending = false
+  }
+
+  private async send(input: Input): Promise<void> {
+    const headers = { "content-type": "application/json" }
+    const response = await reach(input.url, { method: "POST", headers, body: JSON.stringify(input.body) })
+    const why = response.ok ? undefined : await response.text()
+    const waiting = this.waiting.get(input)
+    this.waiting.delete(input)
+    const { accepted, unsent } = this.state
+    const result = why === undefined ? { accepted: [...accepted, input] } : { refused: { input, why } }
+    this.update({ ...result, unsent: unsent.filter((other) => other !== input), isOffline: false })
+    if (why !== undefined) waiting?.reject(new Error(why))
+    else if (waiting !== undefined) waiting.resolve(response)
+    else await response.body?.cancel()
+  }
 }

@@ -19,7 +19,7 @@
  * call has `Failed` with a `CallError` (`NotReached`). If it is stopped, the call is `Cancelled`. Retries count as attempts.
  *
  * By default, each process has its own state. To share it, provide a `RateLimiterStore` of Effect to the fan-out:
- * `Effect.provide(RateLimiter.layerStoreRedis())`, with Effect's Redis. The processes then share the pauses too.
+ * `Runner.layerRateLimits` or `SqlRateLimiter.layerStore` for the log's database, or `RateLimiter.layerStoreRedis()`. The processes then share the pauses too.
  *
  * @category Guard tools
  * @since 0.1.0

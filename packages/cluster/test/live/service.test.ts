@@ -1,13 +1,14 @@
 /** A web server without the code of its jobs, and two workers on PostgreSQL, of which one is killed. */
 import { afterAll, assert, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { Runner } from "../../src/index.ts"
-import { awaitStatus, until } from "./checkout.ts"
-import { Order, Shipped } from "./service/shop.ts"
+import { awaitStatus, poll, until } from "./checkout.ts"
+import { Lookup, Order, Shipped, Tick } from "./service/shop.ts"
 import { startWorker } from "./service/workers.ts"
 
 const postgres = await startPostgres()
@@ -56,6 +57,47 @@ it.live("a client starts, follows, signals and stops jobs, also after their runn
     assert.sameMembers(idsOf("mail"), ids)
     yield* awaitStatus(Order, "cancelled", "Failed")
     assert.strictEqual(yield* Effect.flip(Order.run("blocked", { user: "mallory" })), "blocked")
+  }).pipe(onClient(url))
+})
+
+it.live("two runners share one rate limit", () => {
+  const url = postgres.newDatabase()
+  return Effect.gen(function* () {
+    const workers = yield* Effect.all([startWorker(url), startWorker(url)], { concurrency: 2 })
+    yield* Effect.sleep("3 seconds")
+    const ids = Array.from({ length: 15 }, (_, i) => `lookup ${i}`)
+    yield* Effect.forEach(ids, (id) => Lookup.start(id), { concurrency: 15 })
+    for (const id of ids) yield* awaitStatus(Lookup, id, "Succeeded")
+    const times = workers.map(({ linesOf }) => linesOf("look").map(({ at }) => at))
+    for (const ofWorker of times) assert.isNotEmpty(ofWorker)
+    // three windows of five. With a limit for each runner, there would be two
+    assert.isAbove(Math.max(...times.flat()) - Math.min(...times.flat()), 3_500)
+  }).pipe(onClient(url))
+})
+
+it.live("a schedule has one job for each time, while runners are killed and while none is up", () => {
+  const url = postgres.newDatabase()
+  const start = startWorker(url, "* * * * * *")
+  return Effect.gen(function* () {
+    const awaitMoreJobs = Effect.flatMap(Clock.currentTimeMillis, (now) =>
+      poll(Tick.list({ status: "Succeeded" }), ({ items }) =>
+        items.some(({ input }) => Date.parse(input) > now + 3_000)
+      )
+    )
+    const [first, second] = yield* Effect.all([start, start], { concurrency: 2 })
+    yield* Effect.andThen(awaitMoreJobs, first.kill)
+    yield* Effect.andThen(awaitMoreJobs, second.kill)
+    yield* Effect.sleep("3 seconds")
+    yield* Effect.andThen(start, awaitMoreJobs)
+
+    const { items } = yield* Tick.list({ limit: 1_000 })
+    const times = items.map(({ input }) => Date.parse(input)).toSorted((a, b) => a - b)
+    assert.deepStrictEqual(
+      times,
+      times.map((_, i) => times[0]! + 1_000 * i)
+    )
+    assert.match(items[0]!.input, /\+05:45$/)
+    assert.match(items[0]!.id, /^Tick\/[\d-]+T[\d:]+Z$/)
   }).pipe(onClient(url))
 })
 

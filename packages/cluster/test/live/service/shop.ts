@@ -11,3 +11,9 @@ export const Order = Program.make("Order", {
   success: Schema.String,
   failure: Schema.Literal("blocked")
 })
+
+/** Calls a service that allows five calls in two seconds. */
+export const Lookup = Program.make("Lookup", { input: Schema.Void })
+
+/** Its input is its time in Kathmandu. */
+export const Tick = Program.make("Tick", { input: Schema.String })

@@ -1,12 +1,14 @@
 /** A runner in a process of its own. It prints each thing that it does as a line of JSON. */
 import { Contract, Fanout, Tool } from "@toolscope/core"
+import { RateLimit } from "@toolscope/node"
+import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import { Runner } from "../../../src/index.ts"
-import { Order, Shipped } from "./shop.ts"
+import { Lookup, Order, Shipped, Tick } from "./shop.ts"
 
-const [url = ""] = process.argv.slice(2)
+const [url = "", cron] = process.argv.slice(2)
 
 const print = (what: string, id = "") => Effect.sync(() => console.log(JSON.stringify({ what, id, at: Date.now() })))
 
@@ -29,8 +31,20 @@ const orders = Order.layer(
   { owner: ({ user }) => user }
 )
 
+const Look = RateLimit.tool(makeTool("look"), { limit: 5, window: "2 seconds" })
+const lookups = Layer.provide(
+  Lookup.layer((_, id) => Effect.orDie(Fanout.call(Look, { id }))),
+  Runner.layerRateLimits
+)
+
+const ticks = Tick.layer((_, id) => print("tick", id))
+const schedule =
+  cron === undefined
+    ? Layer.empty
+    : Tick.schedule(cron, { timeZone: "Asia/Kathmandu", input: DateTime.formatIsoOffset })
+
 const main = Layer.effectDiscard(print("ready")).pipe(
-  Layer.provide(orders),
+  Layer.provide([orders, lookups, ticks, schedule]),
   Layer.provide(Runner.postgres(url, { lease: "3 seconds", drain: 0 }))
 )
 

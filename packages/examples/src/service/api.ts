@@ -20,32 +20,63 @@ export class Authentication extends HttpApiMiddleware.Service<Authentication, { 
 
 const id = Schema.String.check(Schema.isPattern(/^[\w-]{1,64}$/))
 
-const Reply = Schema.Struct({ reply: Schema.String })
-const Pending = Schema.Struct({ state: Schema.Literals(["working", "inReview", "withOperator", "stopped"]) })
-const success = [Reply, Pending.pipe(HttpApiSchema.status(202))] as const
+const State = Schema.Literals(["working", "inReview", "withOperator", "stopped", "answered"])
+export const TicketView = Schema.Struct({ id, state: State, reply: Schema.optionalKey(Schema.String) })
 const { Conflict, Forbidden, NotFound, ServiceUnavailable } = HttpApiError
+
+/** A place in a list or in a stream of events. */
+const after = Schema.optionalKey(Schema.FiniteFromString.check(Schema.isInt(), Schema.isGreaterThanOrEqualTo(0)))
 
 /** The client chooses the id, and repeats its request after a 503 or a lost connection. Another text under that id gets 409. */
 const submit = HttpApiEndpoint.put("submit", "/tickets/:id", {
   params: { id },
   payload: Schema.Struct({ text: Schema.NonEmptyString }),
-  success,
-  error: [Conflict, NotFound, ServiceUnavailable]
+  success: HttpApiSchema.Accepted,
+  error: [Conflict, ServiceUnavailable]
 })
 
-const read = HttpApiEndpoint.get("read", "/tickets/:id", {
+const list = HttpApiEndpoint.get("list", "/tickets", {
+  query: { after },
+  success: Schema.Struct({ tickets: Schema.Array(TicketView), next: Schema.optionalKey(Schema.Int) }),
+  error: ServiceUnavailable
+})
+
+export const PageEvent = Schema.Struct({
+  id: Schema.String,
+  event: Schema.Literals(["state", "draft"]),
+  data: Schema.String
+})
+
+/** Server-sent events until the ticket ends: each `state`, and each `draft` of the reply. */
+const follow = HttpApiEndpoint.get("follow", "/tickets/:id/events", {
   params: { id },
-  success,
+  headers: { "last-event-id": after },
+  success: HttpApiSchema.StreamSse({
+    events: PageEvent,
+    error: ServiceUnavailable,
+    keepAlive: "15 seconds"
+  }),
   error: [NotFound, ServiceUnavailable]
 })
 
-/** A reviewer decides about a question that `toolscope inbox` lists, and the ticket continues by itself. */
+/** A reviewer decides about a question that `toolscope inbox` lists, and may change its `params`. The ticket continues by itself. */
 const review = HttpApiEndpoint.post("review", "/reviews/:customer/:id", {
   params: { customer: Schema.String, id },
-  payload: Schema.Struct({ question: Schema.String, approved: Schema.Boolean }),
+  payload: Schema.Struct({
+    question: Schema.String,
+    approved: Schema.Boolean,
+    params: Schema.optionalKey(Schema.Struct({ order: Schema.Int, euros: Schema.Int }))
+  }),
   error: [Conflict, Forbidden, ServiceUnavailable]
 })
 
+/** The webhook of the service that collects ratings. It may send an `event` twice, or too late. */
+const rate = HttpApiEndpoint.post("rate", "/ratings/:customer/:id", {
+  params: { customer: Schema.String, id },
+  payload: Schema.Struct({ event: id, stars: Schema.Literals([1, 2, 3, 4, 5]) }),
+  error: [Forbidden, ServiceUnavailable]
+})
+
 export const Api = HttpApi.make("desk").add(
-  HttpApiGroup.make("tickets").add(submit, read, review).middleware(Authentication)
+  HttpApiGroup.make("tickets").add(submit, list, follow, review, rate).middleware(Authentication)
 )

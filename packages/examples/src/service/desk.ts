@@ -2,7 +2,8 @@
  * A help desk whose tickets finish by themselves after a crash, an outage or a review: each is a job of one `Program`.
  */
 import { Program, Runner } from "@toolscope/cluster"
-import { type Inbox, Session } from "@toolscope/core"
+import { Session } from "@toolscope/core"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
 import { Conflict, Forbidden, NotFound, ServiceUnavailable, Unauthorized } from "effect/http-api/HttpApiError"
@@ -11,79 +12,128 @@ import * as Layer from "effect/Layer"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
 import { SqlClient } from "effect/sql/SqlClient"
-import { Api, Authentication, CurrentUser } from "./api.ts"
+import * as Stream from "effect/Stream"
+import { inbox } from "./alerts.ts"
+import { Api, Authentication, CurrentUser, type PageEvent, type TicketView } from "./api.ts"
 import { replyTo } from "./pipeline.ts"
+import { Rated, surveyOf } from "./surveys.ts"
+
+const Input = Schema.Struct({ customer: Schema.String, text: Schema.String })
+type Input = typeof Input.Type
+type Status = Program.Status<Input, string, never>
 
 export const Ticket = Program.make("Ticket", {
-  input: Schema.Struct({ customer: Schema.String, text: Schema.String }),
-  success: Schema.String
+  input: Input,
+  success: Schema.String,
+  // one ticket of a customer at a time, so that each clerk sees the refunds before it
+  key: ({ customer }) => customer
 })
-
-/** In your application: page somebody. */
-const alertOperator = ({ id, session }: Inbox.Entry) =>
-  Effect.logError(`ticket ${session} needs a person: toolscope inbox show ${id}`)
 
 // The runner waits out an outage. Any other error dies, and so alerts an operator.
 export const TicketLive = Ticket.layer(({ text }) => Effect.orDie(replyTo(text)), {
   services: ({ customer }) => Layer.succeed(CurrentUser, { id: customer }),
-  inbox: { onPerson: alertOperator }
+  owner: ({ customer }) => customer,
+  inbox
 })
 
 /** The id names the customer, so nobody can read another's ticket. */
 const jobId = (customer: string, ticket: string): string => `${customer}:${ticket}`
 
-const states = {
-  Queued: "working",
-  Running: "working",
-  AwaitsService: "working",
-  AwaitsSignal: "working",
-  AwaitsChildren: "working",
+const states: Partial<Record<Status["_tag"], (typeof TicketView.Type)["state"]>> = {
   AwaitsAnswer: "inReview",
   AwaitsOperator: "withOperator",
-  Failed: "stopped"
-} as const
+  Failed: "stopped",
+  Succeeded: "answered"
+}
+
+const viewOf = (job: string, status: Status): typeof TicketView.Type => ({
+  id: job.slice(job.lastIndexOf(":") + 1),
+  state: states[status._tag] ?? "working",
+  ...(status._tag === "Succeeded" && { reply: status.value })
+})
 
 const failAsUnavailable = (error: unknown) =>
   Effect.andThen(Effect.logError(error), Effect.fail(new ServiceUnavailable()))
 
-const read = Effect.fn(
-  function* (ticket: string) {
-    const job = yield* Ticket.status(jobId((yield* CurrentUser).id, ticket))
-    if (job === undefined) return yield* new NotFound()
-    return job._tag === "Succeeded" ? { reply: job.value } : { state: states[job._tag] }
-  },
-  Effect.catchTag("ProgramError", failAsUnavailable)
-)
-
 const submit = Effect.fn(
   function* (ticket: string, text: string) {
-    const customer = (yield* CurrentUser).id
-    yield* Ticket.run(jobId(customer, ticket), { customer, text }).pipe(
-      Effect.catchReason("ProgramError", "Suspended", () => Effect.void),
-      Effect.catchReason("ProgramError", "Stopped", () => Effect.void),
-      Effect.catchReason("ProgramError", "Diverged", () => Effect.fail(new Conflict()))
-    )
-    return yield* read(ticket)
+    const [sql, { id: customer }, now] = [yield* SqlClient, yield* CurrentUser, yield* Clock.currentTimeMillis]
+    const id = jobId(customer, ticket)
+    const start = Effect.orDie(Ticket.start(id, { customer, text }))
+    yield* sql`INSERT INTO tickets VALUES (${id}, ${customer}, ${text}, ${now}) ON CONFLICT DO NOTHING`
+    if ((yield* sql`SELECT id FROM tickets WHERE id = ${id} AND text = ${text}`).length === 0)
+      return yield* new Conflict()
+    // On PostgreSQL, the job commits with the row. On SQLite, a crash between them leaves the job to the client's next try.
+    return yield* sql.onDialectOrElse({ pg: () => start, orElse: () => sql.afterCommit(start) })
   },
-  Effect.catchTag("ProgramError", failAsUnavailable)
+  (effect) => SqlClient.use((sql) => sql.withTransaction(effect)),
+  Effect.catchTag("SqlError", failAsUnavailable)
+)
+
+const list = Effect.fn(
+  function* (after: number | undefined) {
+    const { items, next } = yield* Ticket.list({ owner: (yield* CurrentUser).id, after })
+    return { tickets: items.map((job) => viewOf(job.id, job)), ...(next !== undefined && { next }) }
+  },
+  Effect.catchTag("LogError", failAsUnavailable)
+)
+
+/** The other events have the calls of the job, which are not for its customer. */
+const toPageEvents = (
+  job: string,
+  event: Program.Event<Input, string, never>
+): ReadonlyArray<typeof PageEvent.Type> => {
+  const id = String(event.cursor)
+  if (event.type === "job.status") return [{ id, event: "state", data: JSON.stringify(viewOf(job, event.status)) }]
+  return event.type === "agent.said" && event.agent === "writer" ? [{ id, event: "draft", data: event.text }] : []
+}
+
+const follow = Effect.fn(
+  function* (ticket: string, after: number | undefined) {
+    const [sql, runner] = [yield* SqlClient, yield* Runner.Runner]
+    const job = jobId((yield* CurrentUser).id, ticket)
+    if ((yield* sql`SELECT id FROM tickets WHERE id = ${job}`).length === 0) return yield* new NotFound()
+    return Ticket.events(job, { after }).pipe(
+      Stream.map((event) => toPageEvents(job, event)),
+      Stream.flattenIterable,
+      Stream.catch((error) => Stream.fromEffect(failAsUnavailable(error))),
+      Stream.provideService(Runner.Runner, runner)
+    )
+  },
+  Effect.catchTag("SqlError", failAsUnavailable)
 )
 
 const review = Effect.fn(
-  function* (customer: string, ticket: string, question: string, isApproved: boolean) {
+  function* (customer: string, ticket: string, question: string, decision: { readonly approved: boolean }) {
     const [sql, { log }, user] = [yield* SqlClient, yield* Runner.Runner, yield* CurrentUser]
     const [reviewer] = yield* sql`SELECT id FROM reviewers WHERE id = ${user.id}`
     if (reviewer === undefined || user.id === customer) return yield* new Forbidden()
-    return yield* Session.answer(log, jobId(customer, ticket), question, isApproved, { by: user.id })
+    return yield* Session.answer(log, jobId(customer, ticket), question, decision, { by: user.id })
   },
   Effect.catchTag("QuestionError", () => Effect.fail(new Conflict())),
   Effect.catchTag(["LogError", "SqlError"], failAsUnavailable)
 )
 
+const rate = Effect.fn(
+  function* (customer: string, ticket: string, event: string, stars: number) {
+    if ((yield* CurrentUser).id !== "ratings") return yield* new Forbidden()
+    return yield* Effect.asVoid(
+      Rated.send((yield* Runner.Runner).log, surveyOf(jobId(customer, ticket)), stars, { id: event })
+    )
+  },
+  Effect.catchReason("SignalError", "JobEnded", () => Effect.void),
+  Effect.catchTag(["LogError", "SignalError"], failAsUnavailable)
+)
+
 const tickets = HttpApiBuilder.group(Api, "tickets", (handlers) =>
   handlers
     .handle("submit", ({ params, payload }) => submit(params.id, payload.text))
-    .handle("read", ({ params }) => read(params.id))
-    .handle("review", ({ params, payload }) => review(params.customer, params.id, payload.question, payload.approved))
+    .handle("list", ({ query }) => list(query.after))
+    .handle("follow", ({ headers, params }) => follow(params.id, headers["last-event-id"]))
+    .handle("review", ({ params, payload: { question, ...decision } }) =>
+      review(params.customer, params.id, question, decision)
+    )
+    .handle("rate", ({ params, payload }) => rate(params.customer, params.id, payload.event, payload.stars))
 )
 
 const authentication = Layer.effect(
@@ -107,6 +157,7 @@ export const createTables = Effect.gen(function* () {
   yield* sql`CREATE TABLE IF NOT EXISTS orders (id integer PRIMARY KEY, customer text, euros integer, refunded integer)`
   yield* sql`CREATE TABLE IF NOT EXISTS refunds (request_id text PRIMARY KEY, euros integer)`
   yield* sql`CREATE TABLE IF NOT EXISTS reviewers (id text PRIMARY KEY)`
+  yield* sql`CREATE TABLE IF NOT EXISTS tickets (id text PRIMARY KEY, customer text, text text, opened bigint)`
 })
 
 /** Needs an `HttpServer`, an `SqlClient` with the tables, a `LanguageModel`, a `Mailer` and a `Runner`. */

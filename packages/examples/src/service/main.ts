@@ -4,6 +4,7 @@
 import { OpenAiClient, OpenAiLanguageModel } from "@effect/ai-openai-compat"
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
+import * as PgClient from "@effect/sql-pg/PgClient"
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import { Agent } from "@toolscope/agent"
 import { Runner } from "@toolscope/cluster"
@@ -12,9 +13,12 @@ import * as Effect from "effect/Effect"
 import * as ExecutionPlan from "effect/ExecutionPlan"
 import * as FetchHttpClient from "effect/http/FetchHttpClient"
 import * as Layer from "effect/Layer"
+import * as Redacted from "effect/Redacted"
+import type { SqlClient } from "effect/sql/SqlClient"
 import { createServer } from "node:http"
 import { createTables, desk } from "./desk.ts"
 import { httpMailer } from "./mailer.ts"
+import { surveys } from "./surveys.ts"
 import { addSamples, printingMailer, scriptedModel } from "./trial.ts"
 
 const isTrial = process.env["OPENAI_BASE_URL"] === undefined
@@ -34,15 +38,22 @@ const realModels = Agent.fallback(ExecutionPlan.make({ provide: modelIn("OPENAI_
 const mailUrl = process.env["MAIL_URL"]
 const mailer = mailUrl === undefined ? printingMailer : Layer.provide(httpMailer(mailUrl), FetchHttpClient.layer)
 
-const filename = Config.withDefault(Config.String("DATABASE"), "desk.db")
 const port = Config.withDefault(Config.Int("PORT"), 3000)
 const server = NodeHttpServer.layerConfig(createServer, { host: Config.succeed("127.0.0.1"), port })
-const runner = Layer.unwrap(Effect.map(filename, (file) => Runner.sqlite(file)))
-const database = Layer.effectDiscard(Effect.andThen(createTables, isTrial ? addSamples : Effect.void)).pipe(
-  Layer.provideMerge(SqliteClient.layerConfig({ filename }))
+
+// the tables of the desk and the log share one database
+const place = process.env["DATABASE"] ?? "desk.db"
+const isPostgres = /^postgres(ql)?:/.test(place)
+const runner = isPostgres ? Runner.postgres(place) : Runner.sqlite(place)
+const client: Layer.Layer<SqlClient, unknown> = isPostgres
+  ? PgClient.layer({ url: Redacted.make(place) })
+  : SqliteClient.layer({ filename: place })
+const database = Layer.provideMerge(
+  Layer.effectDiscard(Effect.andThen(createTables, isTrial ? addSamples : Effect.void)),
+  client
 )
 
-desk.pipe(
+Layer.merge(desk, surveys(process.env["SURVEYS_AT"] ?? "0 3 * * *")).pipe(
   Layer.provide([server, isTrial ? scriptedModel : realModels, mailer, runner]),
   Layer.provide(database),
   Layer.launch,

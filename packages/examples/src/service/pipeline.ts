@@ -13,18 +13,19 @@ import { Mail, MailError, Mailer } from "./mailer.ts"
 
 class NotRefundable extends Schema.TaggedError<NotRefundable>()("NotRefundable", {}) {}
 
-const refund = Effect.fn(function* (order: number) {
+const refund = Effect.fn(function* (order: number, euros: number) {
   const [sql, user] = [yield* SqlClient, yield* CurrentUser]
   // After a crash, the call runs again with the same idempotency key, and finds its refund here.
   const { requestId } = yield* Attempt.current
   const [earlier] = yield* sql<{ readonly euros: number }>`SELECT euros FROM refunds WHERE request_id = ${requestId}`
   if (earlier !== undefined) return earlier.euros
-  const [found] = yield* sql<{ readonly euros: number }>`
-    UPDATE orders SET refunded = 1 WHERE id = ${order} AND customer = ${user.id} AND refunded = 0 RETURNING euros`
+  // a reviewer may have changed the amount, but never beyond the price
+  const [found] = yield* sql`UPDATE orders SET refunded = 1
+    WHERE id = ${order} AND customer = ${user.id} AND refunded = 0 AND ${euros} BETWEEN 1 AND euros RETURNING id`
   if (found === undefined) return yield* new NotRefundable()
-  yield* sql`UPDATE customers SET credit = credit + ${found.euros} WHERE id = ${user.id}`
-  yield* sql`INSERT INTO refunds VALUES (${requestId}, ${found.euros})`
-  return found.euros
+  yield* sql`UPDATE customers SET credit = credit + ${euros} WHERE id = ${user.id}`
+  yield* sql`INSERT INTO refunds VALUES (${requestId}, ${euros})`
+  return euros
 })
 
 const Order = Schema.Struct({ order: Schema.Int, euros: Schema.Int })
@@ -49,10 +50,10 @@ const Refund = Tool.make("refund", {
   approval: ({ euros }) => euros > 100,
   approver: "reviewer",
   // the transaction ends inside the handler, so the log says "committed" only after the database has
-  handler: ({ order }) => SqlClient.use((sql) => sql.withTransaction(refund(order)))
+  handler: ({ euros, order }) => SqlClient.use((sql) => sql.withTransaction(refund(order, euros)))
 })
 
-const SendMail = Tool.make("mail", {
+export const SendMail = Tool.make("mail", {
   parameters: Mail,
   success: Schema.Void,
   failure: MailError,
@@ -72,7 +73,7 @@ const Writer = Agent.make("writer", {
   input: Schema.Struct({ ticket: Schema.String, refundedEuros: Schema.Int })
 })
 
-/** Returns the refunded euros. The customer's own orders decide the amount, whatever the model has said. */
+/** Returns the refunded euros. The customer's own orders or a reviewer decide the amount, whatever the model has said. */
 const refundIfAllowed = Effect.fn(
   function* (damagedOrder: number) {
     const order = (yield* Fanout.call(ListOrders)).find(({ order }) => order === damagedOrder)

@@ -28,7 +28,8 @@ export const printingMailer: Layer.Layer<Mailer> = Layer.succeed(Mailer, {
 
 export const addSamples: Effect.Effect<void, SqlError, SqlClient> = Effect.gen(function* () {
   const sql = yield* SqlClient
-  yield* sql`INSERT OR IGNORE INTO customers VALUES ('customer', 'customer-token', 0), ('reviewer', 'reviewer-token', 0)`
-  yield* sql`INSERT OR IGNORE INTO reviewers VALUES ('reviewer')`
-  yield* sql`INSERT OR IGNORE INTO orders VALUES (17, 'customer', 40, 0), (18, 'customer', 400, 0)`
+  yield* sql`INSERT INTO customers VALUES ('customer', 'customer-token', 0), ('reviewer', 'reviewer-token', 0),
+    ('ratings', 'ratings-token', 0) ON CONFLICT DO NOTHING`
+  yield* sql`INSERT INTO reviewers VALUES ('reviewer') ON CONFLICT DO NOTHING`
+  yield* sql`INSERT INTO orders VALUES (17, 'customer', 40, 0), (18, 'customer', 400, 0) ON CONFLICT DO NOTHING`
 })

@@ -1,9 +1,10 @@
 /** The help desk of src/service, as a real process. Its database and the services' record of requests are the judges. */
+import * as PgClient from "@effect/sql-pg/PgClient"
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import { assert, it } from "@effect/vitest"
 import { Inbox } from "@toolscope/core"
-import { SqliteLog } from "@toolscope/durable"
-import { Context, Effect, Layer, Schedule } from "effect"
+import { PostgresLog, SqliteLog } from "@toolscope/durable"
+import { Context, Effect, Fiber, Layer, Redacted, Schedule } from "effect"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -12,6 +13,7 @@ import type { AddressInfo } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
+import { startPostgres } from "../../../durable/test/postgres.ts"
 
 const listOrders = { index: 0, id: "c1", type: "function", function: { name: "orders", arguments: "{}" } }
 const deltas = {
@@ -45,9 +47,11 @@ const serveServices = Effect.fnUntraced(function* (statusOf: (request: string) =
 const waitUntil = <A>(read: Effect.Effect<A>, isDone: (value: A) => boolean): Effect.Effect<A> =>
   Effect.repeat(read, { until: isDone, schedule: Schedule.spaced(50) }).pipe(Effect.timeout("40 seconds"), Effect.orDie)
 
-const start = Effect.fnUntraced(function* (DATABASE: string, servicesUrl: string) {
+const start = Effect.fnUntraced(function* (DATABASE: string, servicesUrl: string, more: object = {}) {
   const env = {
     ...process.env,
+    SURVEYS_AT: "0 0 29 2 *",
+    ...more,
     DATABASE,
     OPENAI_BASE_URL: servicesUrl,
     MAIL_URL: servicesUrl,
@@ -73,11 +77,11 @@ const start = Effect.fnUntraced(function* (DATABASE: string, servicesUrl: string
       (found) => found !== ""
     )
   const url = yield* findPrinted(/Listening on (http:[/\d.:]+)/)
-  const send = (method: string, path: string, token: string, body?: object) =>
+  const send = (method: string, path: string, token: string, body?: object, headers?: object) =>
     Effect.promise(() =>
       fetch(url + path, {
         method,
-        headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
+        headers: { authorization: `Bearer ${token}`, "content-type": "application/json", ...headers },
         ...(body !== undefined && { body: JSON.stringify(body) })
       }).then(
         async (response) => (response.ok ? await response.text() : response.status),
@@ -85,10 +89,26 @@ const start = Effect.fnUntraced(function* (DATABASE: string, servicesUrl: string
       )
     )
   const put = (token: string, text = "Order 17 arrived broken") => send("PUT", "/tickets/t1", token, { text })
-  const get = (token: string) => send("GET", "/tickets/t1", token)
-  const awaitReply = (token: string) => waitUntil(get(token), (body) => body === '{"reply":"Sorry!"}')
-  return { awaitReply, findPrinted, get, kill, killAndWait, put, send }
+  const list = (token: string) => send("GET", "/tickets", token)
+  const awaitList = (token: string, ...tickets: ReadonlyArray<object>) =>
+    waitUntil(list(token), (body) => body === JSON.stringify({ tickets }))
+  const awaitState = (token: string, state: string) => awaitList(token, { id: "t1", state })
+  const awaitReply = (token: string) => awaitList(token, answered)
+  return {
+    awaitList,
+    awaitReply,
+    awaitState,
+    findPrinted,
+    kill,
+    killAndWait,
+    list,
+    put,
+    send,
+    waitForExit: Effect.promise(() => exited)
+  }
 })
+
+const answered = { id: "t1", state: "answered", reply: "Sorry!" }
 
 /** Starts a desk at which Ada has the order 17. */
 const openDesk = Effect.fnUntraced(function* (euros: number) {
@@ -112,17 +132,19 @@ it.live(
     Effect.gen(function* () {
       const { credits, first, restart, services, sql } = yield* openDesk(40)
       assert.strictEqual(yield* first.put("nobody"), 401)
-      yield* first.put("b")
+      yield* Effect.andThen(first.put("b"), first.awaitReply("b"))
       assert.deepStrictEqual([yield* credits, services.asked.splice(0).at(-1)], ["0,0,0", "mail bob"])
-      assert.strictEqual(yield* first.get("a"), 404)
+      assert.deepStrictEqual(
+        [yield* first.list("a"), yield* first.send("GET", "/tickets/t1/events", "a")],
+        ['{"tickets":[]}', 404]
+      )
 
       services.statusOf = (request) => {
         if (request.endsWith("write")) first.kill()
         return request === "main decide" ? 401 : 200
       }
-      assert.strictEqual(yield* first.put("a"), "lost")
+      yield* Effect.andThen(first.put("a"), first.waitForExit)
       assert.deepStrictEqual(services.asked.splice(0), ["main call", "main decide", "spare decide", "main write"])
-      yield* first.killAndWait
       // from here on, a repeated refund would show in the credit
       yield* sql`UPDATE orders SET refunded = 0`
       yield* sql`DELETE FROM refunds`
@@ -130,7 +152,7 @@ it.live(
       services.statusOf = () => (services.asked.length === 2 ? 429 : 200)
       const second = yield* restart
       yield* second.awaitReply("a")
-      assert.strictEqual(yield* second.put("a"), '{"reply":"Sorry!"}')
+      assert.strictEqual(yield* second.put("a"), "")
       assert.strictEqual(yield* second.put("a", "Another matter"), 409)
       assert.deepStrictEqual([yield* credits, services.asked], ["40,0,0", ["main write", "mail ada", "mail ada"]])
     })
@@ -139,7 +161,7 @@ it.live(
 it.live("a reviewer approves after a restart, and an operator settles a mail whose response was lost", () =>
   Effect.gen(function* () {
     const { credits, first, log, restart, services } = yield* openDesk(400)
-    assert.strictEqual(yield* first.put("a"), '{"state":"inReview"}')
+    yield* Effect.andThen(first.put("a"), first.awaitState("a", "inReview"))
     yield* first.killAndWait
 
     const second = yield* restart
@@ -150,8 +172,9 @@ it.live("a reviewer approves after a restart, and an operator settles a mail who
     services.statusOf = (request) => (request.startsWith("mail") ? 504 : 200)
     assert.strictEqual(yield* review("r"), "")
 
-    const entry = yield* second.findPrinted(/ticket ada:t1 needs a person: toolscope inbox show (\w+)/)
-    assert.deepStrictEqual([yield* second.get("a"), yield* review("r")], ['{"state":"withOperator"}', 409])
+    const entry = yield* second.findPrinted(/job ada:t1 needs a person: toolscope inbox show (\w+)/)
+    yield* second.awaitState("a", "withOperator")
+    assert.strictEqual(yield* review("r"), 409)
     yield* Inbox.close(log, entry, "happened")
     yield* second.awaitReply("a")
     const mails = services.asked.filter((request) => request.startsWith("mail"))
@@ -162,10 +185,73 @@ it.live("a reviewer approves after a restart, and an operator settles a mail who
 it.live("a denied refund pays nothing, and the customer still gets a mail", () =>
   Effect.gen(function* () {
     const { credits, first, log, services } = yield* openDesk(400)
-    yield* first.put("a")
+    yield* Effect.andThen(first.put("a"), first.awaitState("a", "inReview"))
     const { items } = yield* Inbox.list(log)
     yield* first.send("POST", "/reviews/ada/t1", "r", { question: items[0]!.question!.id, approved: false })
     yield* first.awaitReply("a")
     assert.deepStrictEqual([yield* credits, services.asked.at(-1)], ["0,0,0", "mail ada"])
+  })
+)
+
+for (const [euros, credit] of [
+  [150, 150],
+  [401, 0]
+])
+  it.live(`a refund of 400 euros that a reviewer has changed to ${euros} pays ${credit}`, () =>
+    Effect.gen(function* () {
+      const { credits, first, log } = yield* openDesk(400)
+      yield* Effect.andThen(first.put("a"), first.awaitState("a", "inReview"))
+      const { items } = yield* Inbox.list(log)
+      const decision = { question: items[0]!.question!.id, approved: true, params: { order: 17, euros } }
+      assert.strictEqual(yield* first.send("POST", "/reviews/ada/t1", "r", decision), "")
+      yield* first.awaitReply("a")
+      assert.strictEqual(yield* credits, `${credit},0,0`)
+    })
+  )
+
+it.live("two desks on PostgreSQL run a customer's tickets in turn, stream their progress, and survey each once", () =>
+  Effect.gen(function* () {
+    const database = (yield* Effect.acquireDisposable(Effect.promise(startPostgres))).newDatabase()
+    const asked: Array<string> = []
+    const url = yield* serveServices((request) => (asked.push(request), 200))
+    const first = yield* start(database, url)
+    const second = yield* start(database, url)
+    const sql = Context.get(yield* Layer.build(PgClient.layer({ url: Redacted.make(database) })), PgClient.PgClient)
+    yield* sql`INSERT INTO customers VALUES ('ada', 'a', 0), ('reviewer', 'r', 0), ('ratings', 'w', 0)`
+    yield* sql`INSERT INTO reviewers VALUES ('reviewer')`
+    yield* sql`INSERT INTO orders VALUES (17, 'ada', 400, 0)`
+
+    yield* first.put("a")
+    const follow = (headers?: object) => second.send("GET", "/tickets/t1/events", "a", undefined, headers)
+    const following = yield* Effect.forkChild(follow())
+    yield* second.awaitState("a", "inReview")
+    assert.strictEqual(yield* second.put("a", "Another matter"), 409)
+    yield* second.send("PUT", "/tickets/t2", "a", { text: "Order 17 is still broken" })
+    yield* first.awaitList("a", { id: "t2", state: "working" }, { id: "t1", state: "inReview" })
+    // the stream may skip a state that lasts only a moment
+    yield* Effect.sleep("2 seconds")
+    const { items } = yield* Inbox.list(yield* PostgresLog.make(database))
+    assert.lengthOf(items, 1)
+    yield* second.send("POST", "/reviews/ada/t1", "r", { question: items[0]!.question!.id, approved: true })
+    yield* first.awaitList("a", { ...answered, id: "t2" }, answered)
+    assert.strictEqual(String(yield* sql`SELECT credit FROM customers WHERE id = 'ada'`.values), "400")
+
+    const events = String(yield* Fiber.join(following))
+    assert.match(events, /"inReview"[^]*event: draft\ndata: Sorry![^]*"answered"/, events)
+    assert.notInclude(events, "damagedOrder")
+    const lastId = [...events.matchAll(/^id: (\d+)/gm)].at(-1)![1]
+    assert.notInclude(String(yield* follow({ "last-event-id": lastId })), "draft")
+    assert.strictEqual(yield* follow({ "last-event-id": "soon" }), 400)
+
+    yield* Effect.all([first.killAndWait, second.killAndWait])
+    asked.length = 0
+    const nightly = yield* start(database, url, { SURVEYS_AT: "*/5 * * * * *" })
+    yield* waitUntil(Effect.void, () => asked.length === 2)
+    const rate = (token: string, ticket: string, stars: number) =>
+      nightly.send("POST", `/ratings/ada/${ticket}`, token, { event: ticket, stars })
+    const answers = yield* Effect.all([rate("a", "t1", 1), rate("w", "t1", 5), rate("w", "t1", 5), rate("w", "t2", 3)])
+    assert.deepStrictEqual(answers, [403, "", "", ""])
+    assert.strictEqual(yield* nightly.findPrinted(/ratings of the day: (\S+)/), "[5,3]")
+    assert.deepStrictEqual(asked, ["mail ada", "mail ada"])
   })
 )

@@ -38,14 +38,16 @@ it("the chat survives two kills, and pays once", { timeout }, async () => {
 it("the help desk refunds a small order at once, and a large one after a review", { timeout }, async () => {
   const { cwd, readme, start } = await copyOut("service")
   const { host } = (await start()).url
-  const [, curl, printed] = /^\$ (curl .*)\n(.*)/m.exec(readme)!
+  const [, put, follow, printed] = /^\$ (curl .*)\n\$ (curl .*)\n…\n(.*)/m.exec(readme)!
   const send = (command: string) => succeed("sh", ["-c", command.replace("localhost:3000", host)], cwd)
-  assert.strictEqual(await send(curl!), printed)
-  assert.strictEqual(await send(curl!.replace("tickets/1", "tickets/2").replace("17", "18")), '{"state":"inReview"}')
+  await send(put!)
+  assert.include(await send(follow!), printed!)
+  await send(put!.replace("tickets/1", "tickets/2").replace("17", "18"))
+  const read = () => send("curl localhost:3000/tickets -H 'authorization: Bearer customer-token'")
+  await expect.poll(read, { timeout: 30_000 }).toContain("inReview")
   const { items } = JSON.parse(await send(/`(npx .*?)`/.exec(readme)![1]!))
   const decision = JSON.stringify({ question: items[0].question.id, approved: true })
   const review = `curl localhost:3000/reviews/customer/2 -H 'authorization: Bearer reviewer-token' --json '${decision}'`
   await send(review)
-  const read = () => send("curl localhost:3000/tickets/2 -H 'authorization: Bearer customer-token'")
   await expect.poll(read, { timeout: 30_000 }).toContain("refunded 400 euros")
 })

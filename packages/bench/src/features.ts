@@ -1,6 +1,9 @@
 /**
  * `npm run bench features [-- --only TEXT] [-- --scale 5] [-- --json]` checks that the cost of each feature grows linearly, through each
  * interface. Compares the CPU time of one item at a usual size with that at ten times the size. Exits with 1 if a ratio is over its limit.
+ *
+ * The rows `service:` instead compare the time of one request beside 100 and beside 100,000 stored jobs. They use SQLite, or the
+ * server of `-- --postgres URL`.
  */
 import * as Effect from "effect/Effect"
 import * as References from "effect/References"
@@ -11,11 +14,13 @@ import { jobFeatures, programFeatures } from "./features/jobs.ts"
 import { modelFeatures } from "./features/models.ts"
 import { planFeatures } from "./features/plans.ts"
 import { promiseFeatures } from "./features/promises.ts"
+import { measureService } from "./features/service.ts"
 
 const { values: flags } = parseArgs({
   options: {
     scale: { type: "string", default: "1" },
     only: { type: "string", multiple: true, default: [""] },
+    postgres: { type: "string" },
     json: { type: "boolean", default: false }
   }
 })
@@ -31,7 +36,9 @@ if (!(scale > 0 && scale < Infinity)) refuse(`--scale must be a positive number,
 const features = [...planFeatures, ...jobFeatures, ...promiseFeatures, ...programFeatures, ...modelFeatures].filter(
   ({ name }) => flags.only.some((text) => name.includes(text))
 )
-if (features.length === 0) refuse(`--only matches no feature: try "plan:", "job:" or "Program:"`)
+const hasService = flags.only.some((text) => "service:".includes(text))
+if (features.length === 0 && !hasService)
+  refuse(`--only matches no feature: try "plan:", "job:", "Program:" or "service:"`)
 
 /** Quadratic time would give 10. Caches and the garbage collector account for up to 2. */
 const limit = 3
@@ -51,7 +58,7 @@ const output = console
 globalThis.console = new Console(process.stderr)
 
 const rows = []
-if (!flags.json)
+if (!flags.json && features.length > 0)
   output.log("| feature | size | µs per item | at ten times the size | ratio |\n| --- | ---: | ---: | ---: | ---: |")
 for (const feature of features) {
   // some plans need an even number of calls
@@ -68,5 +75,25 @@ for (const feature of features) {
     output.log(`| ${name} | ${size} | ${small.toFixed(0)} | ${large.toFixed(0)} | ${ratio.toFixed(1)}${verdict} |`)
 }
 
-if (flags.json) output.log(JSON.stringify({ node: process.version, limit, rows }, null, 2))
-if (rows.some(({ ratio }) => ratio > limit)) process.exitCode = 1
+const measureBeside = (jobCount: number): Promise<ReadonlyMap<string, number>> =>
+  measureService(jobCount, flags.postgres).pipe(
+    Effect.provideService(References.MinimumLogLevel, "None"),
+    Effect.runPromise
+  )
+
+/** Requests of a few milliseconds vary by more than the limit. */
+const noiseMillis = 10
+
+const [few, many] = hasService ? [await measureBeside(100), await measureBeside(100_000)] : []
+const service = Array.from(few ?? [], ([name, small]) => {
+  const large = many!.get(name)!
+  return { name: `service: ${name}`, small, large, isOver: large > limit * small + noiseMillis }
+})
+if (hasService && !flags.json) {
+  output.log("\n| request | ms beside 100 jobs | beside 100,000 |\n| --- | ---: | ---: |")
+  for (const { isOver, large, name, small } of service)
+    output.log(`| ${name} | ${small.toFixed(1)} | ${large.toFixed(1)}${isOver ? " OVER" : ""} |`)
+}
+
+if (flags.json) output.log(JSON.stringify({ node: process.version, limit, rows, service }, null, 2))
+if (rows.some(({ ratio }) => ratio > limit) || service.some(({ isOver }) => isOver)) process.exitCode = 1

@@ -13,6 +13,7 @@ import type { Log, LogError } from "../../Log.ts"
 import { encodePart, type Part, type Tick } from "../log/encode.ts"
 import { givenUpFormat } from "../log/format.ts"
 import { readParents, tellParents } from "../job/signals/parents.ts"
+import { stopChildJobs } from "../job/stopJob.ts"
 import { findGivenUpEntry } from "../log/inbox/givenUp.ts"
 import { releaseSession } from "../log/store.ts"
 import { openScopeRowId } from "../log/duplicates/writeIndex.ts"
@@ -90,6 +91,7 @@ export const giveUp = Effect.fnUntraced(function* (
   yield* Effect.catchReason(flushAndRelease, "LogError", "Replaced", () => Effect.void)
   const storedClosing = findGivenUpEntry(yield* log.read(session))?.closed
   if (storedClosing === undefined) return yield* jobContinuedError(id)
+  yield* stopChildJobs(log, storedTicks as unknown as ReadonlyArray<Tick>)
   yield* tellParents(log, session, yield* readParents(log, session), "givenUp")
   return storedClosing.at === closed.at && storedClosing.as === closed.as
 })

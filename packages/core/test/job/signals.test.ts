@@ -225,6 +225,50 @@ describe("a tool", () => {
       assert.strictEqual(yield* run, "1,2,3")
     })
   )
+
+  const withinADay = (wait: Effect.Effect<string>) =>
+    Effect.timeoutOrElse(wait, { duration: "1 day", orElse: () => Effect.succeed("late") })
+  const callInner = Effect.orDie(Fanout.run(Plan.effect(Shipped.await, Contract.readOnly)))
+  const limitedWaits = {
+    "its wait": withinADay(Shipped.await),
+    "a step and then its wait": withinADay(
+      Effect.andThen(Session.step("look", Effect.void, { success: Schema.Void }), Shipped.await)
+    ),
+    "a call that waits": withinADay(callInner),
+    "its wait, as a race with a sleep": Effect.race(Shipped.await, Effect.as(Effect.sleep("1 day"), "late"))
+  }
+  for (const [around, wait] of Object.entries(limitedWaits))
+    for (const [hours, expected, left] of [
+      [23, "P1", []],
+      [25, "late", ["P1"]]
+    ] as const)
+      it.effect(`keeps a timeout of a day around ${around}, with a signal after ${hours} hours`, () =>
+        Effect.gen(function* () {
+          // the second wait makes the handler replay the first one
+          const { lines, tool } = makeTool(() => Effect.tap(wait, () => Cancelled.await))
+          const { run, send, suspend, unread } = makeJob(Fanout.call(tool, { file: "a" }))
+          assert.deepInclude(yield* suspend, { wakeAt: 24 * 3_600_000 })
+          yield* TestClock.adjust("12 hours")
+          assert.deepInclude(yield* suspend, { wakeAt: 24 * 3_600_000 })
+          yield* TestClock.adjust(`${hours - 12} hours`)
+          yield* send(Shipped, "P1")
+          yield* TestClock.adjust("5 days")
+          assert.deepInclude(yield* suspend, { signals: ["cancelled"] })
+          yield* send(Cancelled, "end")
+          assert.deepStrictEqual([yield* run, yield* unread, lines], [expected, left, ["a"]])
+        })
+      )
+
+  it.effect("times out without any signal, once for each turn of a loop", () =>
+    Effect.gen(function* () {
+      const { tool } = makeTool(() => Effect.map(Effect.replicateEffect(withinADay(Shipped.await), 3), String))
+      const { run, send, suspend } = makeJob(Fanout.call(tool, { file: "a" }))
+      yield* Effect.andThen(suspend, TestClock.adjust("1 day"))
+      yield* Effect.andThen(suspend, send(Shipped, "P1"))
+      yield* Effect.andThen(suspend, TestClock.adjust("1 day"))
+      assert.strictEqual(yield* run, "late,P1,late")
+    })
+  )
 })
 
 describe("a crash", () => {
@@ -261,7 +305,34 @@ describe("a crash", () => {
   )
 })
 
+describe("a bug beside a wait", () => {
+  it.live("lets the mended job wait again", () =>
+    Effect.gen(function* () {
+      const withBranch = (branch: Effect.Effect<void>) =>
+        Effect.tap(Effect.all([Shipped.await, branch], { concurrency: 2 }), () => Cancelled.await)
+      const { log, run, send, suspend } = makeJob(withBranch(Effect.void))
+      assert.include(defectOf(yield* Effect.exit(makeJob(withBranch(Effect.die("a bug")), log).run)), "a bug")
+      yield* send(Shipped, "P1")
+      assert.deepInclude(yield* suspend, { signals: ["cancelled"] })
+      yield* send(Cancelled, "end")
+      assert.deepStrictEqual(yield* run, ["P1", undefined])
+    })
+  )
+})
+
 describe("a sender", () => {
+  it.effect("can repeat a signal that a newer schema rejects", () =>
+    Effect.gen(function* () {
+      const { log, run, send } = makeJob(Shipped.await)
+      const Stricter = Signal.make("shipped", Schema.String.check(Schema.isMinLength(3)))
+      for (const value of ["P1", "P2"]) yield* send(Shipped, value)
+      yield* run
+      assert.deepStrictEqual([yield* send(Stricter, "P1"), yield* send(Stricter, "P2")], [false, false])
+      const error = yield* Effect.flip(Stricter.send(log, id, "P3", { id: "P3" }))
+      assert.strictEqual(error.reason._tag, "MalformedSignal")
+    })
+  )
+
   it.effect("learns where its value is wrong, and stores nothing", () =>
     Effect.gen(function* () {
       const Paid = Signal.make("paid", Schema.Struct({ items: Schema.Array(Schema.Int) }))

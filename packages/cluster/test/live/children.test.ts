@@ -144,6 +144,34 @@ describe.concurrent("a parent", () => {
     }).pipe(onRunner(live))
   })
 
+  it.live("is refused a child that waits for it", () => {
+    const { live } = makeShop((_, id) =>
+      Effect.catch(Order.run({ a: "b", b: "c" }[id] ?? "a", ""), (error) => Effect.succeed(error.message))
+    )
+    return Effect.gen(function* () {
+      yield* Order.start("a", "")
+      assert.match(Object(yield* awaitStatus(Order, "a", "Succeeded")).value, /would wait for each other/)
+    }).pipe(onRunner(live))
+  })
+
+  it.live("that has died beside its child learns of the child's stop, once it is mended", () => {
+    const { alerts, charges, live, state } = makeShop((input, id) => {
+      const bug = Effect.andThen(Cancelled.await, () => (state.isBroken ? Effect.die("a bug") : Effect.void))
+      const payBoth = Effect.all([pay(input, id), pay(input, "other"), bug], { concurrency: 3 })
+      return Effect.map(payBoth, ([first, second]): string => `${first} ${second}`)
+    })
+    return Effect.gen(function* () {
+      const log = yield* runnersLog
+      yield* Effect.flip(Order.run("order", "ask"))
+      yield* Cancelled.send(log, "order", "", { id: "1" })
+      yield* until(() => alerts.length > 0)
+      state.isBroken = false
+      yield* Inbox.retry(log, alerts[0]!.id)
+      assert.strictEqual(yield* Order.runToEnd("order", "ask"), "Stopped Stopped")
+      yield* assertCardIsStopped(charges)
+    }).pipe(onRunner(live))
+  })
+
   it.live("waits inside a composite tool, and inside a nested job", () => {
     const { charges, live } = makeShop((input, id) =>
       Effect.gen(function* () {
@@ -194,6 +222,36 @@ describe.concurrent("a child is stopped", () => {
         yield* assertCardIsStopped(charges)
         yield* Effect.forEach(["order", "order/card"], (yield* runnersLog).remove)
       }
+    }).pipe(onRunner(live))
+  })
+
+  it.live("by a timeout inside a composite tool", () => {
+    const { charges, live } = makeShop((input, id) =>
+      Effect.flatMap(Effect.context<Runner.Runner>(), (runner) => {
+        const limited = Effect.timeoutOrElse(pay(input, id), { duration: 3_000, orElse: () => Effect.succeed("late") })
+        const handler = () => Effect.provideContext(limited, runner)
+        return Effect.orDie(Fanout.call(Tool.composite("pay", { success: Schema.String, tools: [], handler })))
+      })
+    )
+    return Effect.gen(function* () {
+      assert.strictEqual(yield* Order.runToEnd("order", "ask"), "late")
+      yield* assertCardIsStopped(charges)
+    }).pipe(onRunner(live))
+  })
+
+  it.live("if a person gives its parent up", () => {
+    let isChanged = false
+    const { alerts, charges, live } = makeShop((input, id) => (isChanged ? Cancelled.await : pay(input, id)))
+    return Effect.gen(function* () {
+      yield* Effect.flip(Order.run("order", "ask"))
+      isChanged = true
+      yield* Effect.flip(Order.run("order", "ask"))
+      yield* until(() => alerts.length > 0)
+      const log = yield* runnersLog
+      // a closing is refused while the runner has the job open
+      const close = Effect.suspend(() => Inbox.close(log, alerts.at(-1)!.id, "kept"))
+      yield* Effect.eventually(Effect.delay(close, 100))
+      yield* assertCardIsStopped(charges)
     }).pipe(onRunner(live))
   })
 

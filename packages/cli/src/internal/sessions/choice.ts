@@ -67,18 +67,23 @@ export const chooseSession = (
 
 /** The mailbox with the name of the first session of a log. */
 const first = ""
+const firstEntry = "first session"
+
+/** A `Program` may have a job with the empty id, which shares that mailbox. */
+const readFirstEntry = (log: SqlLog.SqlLog) =>
+  Effect.map(log.mail(first), (mailbox) => mailbox.find(({ question }) => question === firstEntry))
 
 /** Two processes may find the same log empty. Both get the name that one of them has stored, so only one can run the session. */
 const firstOf = (log: SqlLog.SqlLog) =>
   Effect.gen(function* () {
-    const name = { question: "first session", askedAt: 0, reply: { answer: newRunId() } }
+    const name = { question: firstEntry, askedAt: 0, reply: { answer: newRunId() } }
     if (yield* log.post(first, name)) return name.reply.answer
-    const [{ reply }] = (yield* log.mail(first)) as [typeof name]
-    return reply.answer
+    return ((yield* readFirstEntry(log)) as typeof name).reply.answer
   })
 
 /** Call this after a session was deleted: a new session must not get its name. */
-export const forgetFirst = (log: SqlLog.SqlLog) => log.remove(first)
+export const forgetFirst = (log: SqlLog.SqlLog) =>
+  Effect.flatMap(readFirstEntry(log), (entry) => (entry === undefined ? Effect.void : log.drop(first, entry)))
 
 /** The sessions that the journal shows as unfinished. */
 export const fromJournal = ({ journal }: RunFlags) =>

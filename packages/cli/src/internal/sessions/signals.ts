@@ -1,6 +1,6 @@
 /** `toolscope sessions signal`, the signals that `sessions show` lists, and those that `sessions delete --before` removes. */
 import { type Log, Signal } from "@toolscope/core"
-import { readRecords } from "@toolscope/core/internal/shared/inbox"
+import { isStopMark, readRecords } from "@toolscope/core/internal/shared/inbox"
 import { programMailboxOf } from "@toolscope/core/internal/shared/runners"
 import { checkByStoredSchema, findAwaitedNow, isSignal } from "@toolscope/core/internal/shared/signals"
 import { storeOf } from "@toolscope/core/internal/shared/store"
@@ -18,6 +18,9 @@ import { orRefuse } from "./logs.ts"
 import type { Printed } from "./printed.ts"
 
 const refuse = (message: string): Refusal => new Refusal({ faults: [fault(message, "BadUsage")] })
+
+const storedSchemaHint =
+  ". That is the schema with which the job has last waited. If a deploy has changed it, send the signal from your code"
 
 /** A runner stores the request of a job before that job has a tick. */
 const isRequested = (log: SqlLog.SqlLog, id: string): Effect.Effect<boolean, Log.LogError> =>
@@ -40,16 +43,25 @@ export const sendSignal = Effect.fnUntraced(function* (
   // so that a repeated command counts once
   const id = senderId ?? `command ${createHash("sha256").update(JSON.stringify(value)).digest("hex").slice(0, 16)}`
   const send = Effect.andThen(checkByStoredSchema(log, { job, name, id, value }), signal.send(log, job, value, { id }))
+  const { signals: awaited } = yield* orRefuse(
+    target,
+    Effect.flatMap(log.mail(job), (mail) => readSignals(log, job, mail))
+  )
   const outcome = yield* orRefuse(target, Effect.catchTag(send, "SignalError", Effect.succeed))
-  if (typeof outcome !== "boolean") return yield* refuse(oneLine(outcome.message))
+  if (typeof outcome !== "boolean")
+    return yield* refuse(oneLine(outcome.message + (outcome.reason._tag === "MalformedSignal" ? storedSchemaHint : "")))
   const isKnown =
     (yield* orRefuse(target, log.page({ id: job }))).length > 0 || (yield* orRefuse(target, isRequested(log, job)))
+  const otherNameWarning =
+    outcome && awaited.length > 0 && !awaited.includes(name)
+      ? oneLine(`${job} waits for ${awaited.join(", ")}, and not for ${name}: the signal is kept until it does`)
+      : undefined
   return {
     json: { session: job, signal: name, id, isNew: outcome },
     text: outcome
       ? `sent ${oneLine(name)} to ${oneLine(job)}\n`
       : "this signal was sent before. To send another one, give it a new --sender-id\n",
-    warning: isKnown ? undefined : `no job has the id ${oneLine(job)} yet: the signal is kept until one begins`
+    warning: isKnown ? otherNameWarning : `no job has the id ${oneLine(job)} yet: the signal is kept until one begins`
   }
 })
 
@@ -95,6 +107,24 @@ export const awaitedLines = (
     ...children.map((child) => oneLine(`it waits for its child ${child}: \`${command("show", [child])}\``))
   ]
 }
+
+/** Says so if the deletion of these sessions would leave a child to go on without its parent. */
+export const describeLeftChildren = Effect.fnUntraced(function* (
+  log: SqlLog.PagedLog,
+  suspendedIds: ReadonlyArray<string>,
+  deletedIds: ReadonlyArray<string>
+): Effect.fn.Return<string | undefined, Log.LogError> {
+  for (const id of suspendedIds) {
+    const mail = yield* log.mail(id)
+    // the stop has reached the children already
+    if (mail.some(isStopMark)) continue
+    const { children } = yield* readSignals(log, id, mail)
+    for (const child of children.filter((child) => !deletedIds.includes(child)))
+      if ((yield* log.page({ id: child })).length > 0 || (yield* isRequested(log, child)))
+        return oneLine(`${id} waits for its child ${child}, which would go on: stop ${id} first, or add --force`)
+  }
+  return undefined
+})
 
 /** Removes the signals that were sent before this time to ids without a job. Returns how many there were. */
 export const removeSignalsWithoutJob = Effect.fnUntraced(function* (log: SqlLog.SqlLog, until: number) {

@@ -2,7 +2,7 @@
  * A rate limit never allows more starts than it says. An attempt that waits for its turn has not acted.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Plan, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import * as Promises from "@toolscope/promise"
 import { RateLimit } from "@toolscope/node"
 import * as Clock from "effect/Clock"
@@ -143,6 +143,17 @@ describe("a rate limit", () => {
       const byHost = plain("h").pipe(RateLimit.tool({ ...once, key: ({ host }: { host: string }) => host }))
       assert.deepStrictEqual(yield* run(byHost, byHost, ["a", "b"]), ["Succeeded", "Succeeded"])
       assert.deepStrictEqual(yield* run(byHost, byHost, ["c", "c"]), ["Succeeded", "Failed"])
+    })
+  )
+
+  it.effect("is shared by all jobs, and by the calls outside them", () =>
+    Effect.gen(function* () {
+      const Limited = Tool.make("t", { contract: Contract.readOnly, handler: () => Effect.void }).pipe(
+        RateLimit.tool({ limit: 2, window: "1 minute", onExceeded: "fail" })
+      )
+      const call = Effect.isSuccess(Fanout.call(Limited))
+      const inJob = (id: string) => Session.run(call, { id, log: Log.memory() })
+      assert.deepStrictEqual([yield* call, yield* inJob("a"), yield* inJob("b")], [true, true, false])
     })
   )
 

@@ -8,6 +8,7 @@ import type * as Tool from "../../Tool.ts"
 import { copyWithFields, guardsByHandler, guardsOf } from "../tool/build.ts"
 
 export { guardsOf }
+export { baseClockOf } from "../data/derivedClock.ts"
 export { markHoldsNothing, holdsNothing, type Parking, withParkingQueues } from "../tool/parking.ts"
 export { currentParking } from "../tool/running.ts"
 

@@ -2,6 +2,7 @@
  * State of this process, used when nobody provides a shared store. Each clock has its own state, because times of two clocks cannot be compared.
  * So tests in virtual time do not see each other's state.
  */
+import { baseClockOf } from "@toolscope/core/internal/shared/limits"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -14,10 +15,11 @@ export const storeOr = <Id, Store extends object>(
   memory: Layer.Layer<Id>
 ): Effect.Effect<Store> => {
   const own = new WeakMap<Clock.Clock, Store>()
-  const ofProcess = Effect.clockWith((clock) => {
+  const ofProcess = Effect.clockWith((ownClock) => {
+    const clock = baseClockOf(ownClock)
     const found = own.get(clock)
     if (found !== undefined) return Effect.succeed(found)
-    return Effect.map(Effect.scoped(Layer.build(memory)), (context) => {
+    return Effect.map(Effect.provideService(Effect.scoped(Layer.build(memory)), Clock.Clock, clock), (context) => {
       // another attempt may have created the store meanwhile
       const store = own.get(clock) ?? Context.get(context, key)
       own.set(clock, store)

@@ -4,7 +4,7 @@
  * - **Each process remembers.** A provided store only spreads a pause to the other processes, so its failure refuses no attempt.
  */
 import { CallError } from "@toolscope/core"
-import type { Parking } from "@toolscope/core/internal/shared/limits"
+import { baseClockOf, type Parking } from "@toolscope/core/internal/shared/limits"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -44,7 +44,7 @@ export const respectingPauses = <A, E, R>(
   reach: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E | CallError.NotReached, R> =>
   Effect.clockWith((clock) => {
-    const pauses = pausesOf(clock)
+    const pauses = pausesOf(baseClockOf(clock))
     const left = (): number => {
       const millis = (pauses.get(key) ?? 0) - clock.currentTimeMillisUnsafe()
       if (millis <= 0) pauses.delete(key)

@@ -11,6 +11,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Latch from "effect/Latch"
+import { deriveClock } from "../../data/derivedClock.ts"
 import type { SleepRole } from "../../engine/job/state/jobHost.ts"
 import { type Caller, callerOf, type Engine, placeOfAttempt } from "../../engine/state/liveRun.ts"
 import { pauseInHandler } from "../pause.ts"
@@ -59,7 +60,7 @@ const sleepAsTimeout = (caller: Caller, duration: Duration.Duration, role: Sleep
   )
 }
 
-/** The clock of a job's handlers. It inherits from the plain one, which may be a `TestClock`. */
+/** The clock of a job's handlers. */
 export const makeHandlerClock = (engine: Engine): Clock.Clock => {
   const sleep = (duration: Duration.Duration): Effect.Effect<void> =>
     Effect.withFiber((sleeper) => {
@@ -68,5 +69,5 @@ export const makeHandlerClock = (engine: Engine): Clock.Clock => {
       const role = findRole(sleeper)
       return role === "plain" ? engine.clock.sleep(duration) : sleepAsTimeout(caller, duration, role)
     })
-  return Object.create(engine.clock, { sleep: { value: sleep, enumerable: true } })
+  return deriveClock(engine.clock, sleep)
 }

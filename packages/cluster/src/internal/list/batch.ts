@@ -74,8 +74,3 @@ export const findOwnerDigest = Effect.fnUntraced(function* (
   const owner = yield* Effect.catchCause(served.findOwner(job.id, request.request), () => Effect.undefined)
   return owner === undefined || hasBegunWithOwner(job, owner) === false ? "" : (digestsOf(owner)[0] ?? "")
 })
-
-/** The rows of the index. A swept runner has none. */
-export const Rows = Context.Reference<JobRows | undefined>("@toolscope/cluster/JobRows", {
-  defaultValue: () => undefined
-})

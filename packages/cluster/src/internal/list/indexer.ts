@@ -3,7 +3,8 @@
  *
  * A list reads every stale row itself, so this work only keeps lists fast, and may lag or fail.
  */
-import type { JobRow, JobRows } from "@toolscope/durable/internal/shared/jobRows"
+import type { JobRow } from "@toolscope/durable/internal/shared/jobRows"
+import * as Clock from "effect/Clock"
 import { EntityId } from "effect/cluster/EntityId"
 import { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
@@ -13,10 +14,14 @@ import { Served } from "../served.ts"
 import { readStatus } from "../status.ts"
 import { findRequest, readJob } from "../storedJob.ts"
 import { findOwnerDigest, makeUntypedDefinition, maxConcurrentReads, prefetchJobs } from "./batch.ts"
+import { Rows } from "./rows.ts"
 
 const batchSize = 200
 
-export const keepIndexCurrent = (runner: Runner["Service"], jobRows: JobRows): Effect.Effect<never> => {
+/** Runs for as long as the layer of `ownProgram`. Of all such layers on a runner, the first does the work. */
+export const keepIndexCurrent = (runner: Runner["Service"], ownProgram: string): Effect.Effect<void> => {
+  const jobRows = Context.get(runner.cluster, Rows)
+  if (jobRows?.hasIndex !== true) return Effect.void
   const sharding = Context.get(runner.cluster, Sharding)
   const definitions = new Map<string, ReturnType<typeof makeUntypedDefinition>>()
   /** The count of changes of each job that we could not read. We try again after the next change. */
@@ -50,6 +55,7 @@ export const keepIndexCurrent = (runner: Runner["Service"], jobRows: JobRows): E
 
   const round = Effect.gen(function* () {
     const programs = [...Context.get(runner.cluster, Served).programs.keys()]
+    if (programs[0] !== ownProgram) return
     for (let below = Number.MAX_SAFE_INTEGER; ;) {
       const rows = yield* jobRows.outdated(programs, below, batchSize)
       const own = rows.filter(isOurs)
@@ -62,5 +68,6 @@ export const keepIndexCurrent = (runner: Runner["Service"], jobRows: JobRows): E
     }
   })
   // the workers of the inbox warn if the log cannot be read
-  return Effect.forever(Effect.delay(Effect.ignore(round), "1 second"))
+  const rounds = Effect.forever(Effect.delay(Effect.ignore(round), "1 second"))
+  return Effect.provideService(rounds, Clock.Clock, Context.get(runner.cluster, Clock.Clock))
 }

@@ -15,7 +15,8 @@ import type { Definition } from "../definition.ts"
 import { toProgramError } from "../send.ts"
 import { readStatus, type Status } from "../status.ts"
 import { findRequest, readJob } from "../storedJob.ts"
-import { findOwnerDigest, hasBegunWithOwner, maxConcurrentReads, prefetchJobs, Rows } from "./batch.ts"
+import { findOwnerDigest, hasBegunWithOwner, maxConcurrentReads, prefetchJobs } from "./batch.ts"
+import { Rows } from "./rows.ts"
 
 type Tag = Status<unknown, unknown, unknown>["_tag"]
 

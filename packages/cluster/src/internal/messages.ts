@@ -5,15 +5,18 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { ProgramError, Unreadable } from "../ProgramError.ts"
 import { Runner } from "../Runner.ts"
+import { findSecrets, type Secrets } from "./shownInput.ts"
 
 /** A schema that needs no services. */
 export type Codec<A> = Schema.ConstraintCodec<A, any>
 
+/** A message that somebody copies to another session cannot be read there. */
+export const placeOfMessage = (kind: string, session: string): string => JSON.stringify([kind, session])
+
 const message = <A>(kind: string, schema: Codec<A>) => {
   const asJson = Schema.toCodecJson(schema as Schema.Codec<A>)
   const asText = Schema.fromJsonString(asJson)
-  // a message that somebody copies to another session cannot be read there
-  const placeOf = (session: string) => JSON.stringify([kind, session])
+  const placeOf = (session: string) => placeOfMessage(kind, session)
   return {
     toJson: (value: A): Effect.Effect<Schema.Json> => Effect.orDie(Schema.encodeEffect(asJson)(value)),
     encode: (session: string, value: A): Effect.Effect<string, never, Runner> =>
@@ -40,6 +43,7 @@ const message = <A>(kind: string, schema: Codec<A>) => {
 
 export const messagesOf = <I, A, E>(input: Codec<I>, success: Codec<A>, failure: Codec<E>) => ({
   request: message("request", input),
+  listInputSecrets: (): Secrets => findSecrets(input as Schema.Codec<I>),
   reply: message(
     "reply",
     Schema.Exit(success as Schema.Codec<A>, Schema.Union([failure as Schema.Codec<E>, ProgramError]), Schema.Defect())

@@ -238,7 +238,7 @@ describe.each([
     await sees(other, "It was stopped, and has yet to undo its writes. Your application must run it again.")
     await sees(page, "Withdrawn: its job was stopped")
     await runJob()
-    await sees(other, "Interrupted")
+    await sees(other, "by Grace, at")
     expect(paid).toEqual([])
   })
 
@@ -284,7 +284,7 @@ describe.each([
     await sees(page, /Waits for a service\..*429.*It tries again at/)
     await page.getByText("Stop this job").click()
     await press(page, "Stop it for good")
-    await sees(page, "Interrupted")
+    await page.locator("h1", { hasText: "Stopped" }).waitFor()
 
     await showOnly("state", "Failed", "forbidden")
     statuses.delete("forbidden")
@@ -293,11 +293,8 @@ describe.each([
 
     await showOnly("state", "Waits for an operator", "lost")
     await page.getByRole("link", { name: "pay: may have happened" }).click()
-    await page.getByLabel("Result as JSON").fill("r7")
-    await press(page, "It happened")
-    await page.locator("[name=result][aria-invalid=true]").waitFor()
-    await page.getByLabel("Result as JSON").fill('{"receipt": "r7"}')
-    await press(page, "It happened")
+    await page.getByLabel("result › receipt").fill("r7")
+    await press(page, "It happened: continue the job")
     await expect.poll(() => mails, { timeout: 20_000 }).toEqual(["forbidden", "r7"])
   })
 

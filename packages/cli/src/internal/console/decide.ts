@@ -1,15 +1,14 @@
 /**
  * Stores the decision of a person. The log accepts one per entry, and whoever comes second is told the first.
  */
-import { Inbox, type Log, Question, Session } from "@toolscope/core"
+import { Inbox, Question, Session } from "@toolscope/core"
 import { findMalformedAnswer } from "@toolscope/core/internal/shared/answers"
 import { decisionOf } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
-import { parseGivenResult } from "../sessions/givenResult.ts"
 import { describeIssues } from "../sessions/rejections.ts"
-import { filled, formOf, inputsAtFault } from "./form.ts"
+import { filled, formOf, inputsAtFault, resultFormOf } from "./form.ts"
 import { release } from "./identityView.ts"
 import { retryJob, stopJob } from "./jobView.ts"
 import { orProblem, Problem, type Visit } from "./parts.ts"
@@ -49,14 +48,20 @@ const answerOf = (question: Question.Question, form: Decision["form"]): Effect.E
     : wrong(describeIssues(question, issues), ...inputsAtFault(question, issues))
 }
 
-const store = Effect.fnUntraced(function* (log: Log.Log, entry: Inbox.Entry, { action, form }: Decision, by: string) {
+const resultOf = Effect.fnUntraced(function* (stories: Visit["stories"], entry: Inbox.Entry, form: Decision["form"]) {
+  const write = (yield* stories.find(entry.session))?.job?.awaitedWrites.find((one) => one.entry === entry.id)
+  if (write?.needsResult !== true) return undefined
+  return Object(yield* Effect.fromResult(filled(resultFormOf(write), undefined, form))).result as
+    Schema.Json | undefined
+})
+
+const store = Effect.fnUntraced(function* ({ by, stories }: Visit, entry: Inbox.Entry, { action, form }: Decision) {
+  const { log } = stories
   const { id, question, session } = entry
   const note = form["note"]?.trim() ?? ""
   if (action === "retry") yield* Inbox.retry(log, id, { by, session })
   else if (action !== "answer" && action !== "deny") {
-    const text = action === "happened" ? form["result"]?.trim() : undefined
-    const parsed = parseGivenResult("The result", text || undefined)
-    const result = yield* Effect.fromResult(Result.mapError(parsed, (message) => wrong(message, "result")))
+    const result = action === "happened" ? yield* resultOf(stories, entry, form) : undefined
     yield* Inbox.close(log, id, action, { by, session, note: note === "" ? undefined : note, result })
   } else if (question === undefined) yield* wrong("This entry is a loose end: close it, or have it tried again.")
   else if (action === "deny") yield* Session.deny(log, session, question.id, { by, reason: note })
@@ -83,6 +88,6 @@ export const decide = (visit: Visit, body: string): Effect.Effect<string, Proble
       ({ closed }) => closed === undefined,
       (first) => new Problem({ status: 409, message: `Too late, so nothing was changed. ${decisionOf(first)}.` })
     )
-    yield* Effect.tapError(store(log, yield* open, decision, visit.by), () => open)
+    yield* Effect.tapError(store(visit, yield* open, decision), () => open)
     return confirmationOf(decision.action)
   }).pipe(orProblem)

@@ -3,7 +3,7 @@
  * invisible characters and long numbers survive an edit of another field.
  */
 import type { Json, Question } from "@toolscope/core/Format"
-import type { Rejection } from "@toolscope/core/internal/shared/inbox"
+import type { Rejection, WriteWait } from "@toolscope/core/internal/shared/inbox"
 import { escape } from "@toolscope/support/text"
 import { type Markup, markup } from "@toolscope/trace/internal/shared/story"
 import { isObject } from "effect/Predicate"
@@ -104,10 +104,19 @@ const withRejectedValue = (field: Field, { kind }: Question, { values }: Rejecti
     : { ...field, value: field.path.reduce<Json | undefined>(own, values) }
 
 /** After a rejection, the inputs hold the rejected values. The next click must not send the planned ones in their place. */
-export const inputsOf = (question: Question, rejection: Rejection | undefined): ReadonlyArray<Markup> => {
-  const atFault = inputsAtFault(question, rejection?.issues ?? [])
-  return formOf(question).map((planned, i) => {
-    const field = rejection === undefined ? planned : withRejectedValue(planned, question, rejection)
+export const inputsOf = (question: Question, rejection: Rejection | undefined): ReadonlyArray<Markup> =>
+  inputsOfFields(
+    formOf(question).map((planned) =>
+      rejection === undefined ? planned : withRejectedValue(planned, question, rejection)
+    ),
+    inputsAtFault(question, rejection?.issues ?? [])
+  )
+
+export const inputsOfFields = (
+  fields: ReadonlyArray<Field>,
+  atFault: ReadonlyArray<string> = []
+): ReadonlyArray<Markup> =>
+  fields.map((field, i) => {
     const { choices, hint, isRequired, kind } = field
     const shown = shownOf(field)
     const attributes = markup`name="f${i}"${atFault.includes(`f${i}`) && markup` aria-invalid="true"`}`
@@ -121,7 +130,6 @@ export const inputsOf = (question: Question, rejection: Rejection | undefined): 
         : markup`<textarea ${attributes} rows="${rows}"${!shown.includes("\n") && markup` data-one-line`} spellcheck="false">${"\n"}${shown}</textarea>`
     return markup`<label><span>${labelOf(field)} <small>${hints}</small></span>${input}</label>`
   })
-}
 
 /** JavaScript would round an integer this long, so it travels as text, as in a mailbox. */
 const parse = (text: string): Json =>
@@ -177,6 +185,10 @@ export const filled = (
     }
     return result
   })
+
+/** The form of the result that a job waits for. */
+export const resultFormOf = ({ schema = {} }: WriteWait): ReadonlyArray<Field> =>
+  fieldsOf(schema, schema, undefined, ["result"])
 
 /** The form of a question, or of the parameters of an approval. An inline Effect has no parameters to edit. */
 export const formOf = (question: Pick<Question, "kind" | "params" | "schema">): ReadonlyArray<Field> => {

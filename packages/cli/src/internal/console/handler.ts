@@ -21,7 +21,7 @@ import { identityView } from "./identityView.ts"
 import { inboxView } from "./inboxView.ts"
 import { frameOf, page, type Tab } from "./page.ts"
 import { Problem, type Query, type Visit } from "./parts.ts"
-import { fieldsHeader, header } from "./script.ts"
+import { fieldsHeader, header, zoneHeader } from "./script.ts"
 import { sessionsView, sessionView } from "./sessionViews.ts"
 
 export interface Settings {
@@ -109,7 +109,13 @@ export const handlerOf = (settings: Settings): ((request: Request) => Promise<Re
     const given = [...new URL(request.url).searchParams]
       .map(([name, value]) => [name, searchFields.has(name) ? value.trim() : value] as const)
       .filter(([, value]) => value !== "")
-    const visit: Visit = { stories: (stories ??= new Stories(log)), by, readOnly, query: Object.fromEntries(given) }
+    const visit: Visit = {
+      stories: (stories ??= new Stories(log)),
+      by,
+      readOnly,
+      query: Object.fromEntries(given),
+      timeZone: headers.get(zoneHeader) ?? "UTC"
+    }
     if (method === "POST") return respond(200, yield* decide(visit, yield* textOf(request)))
     const { source } = yield* viewOf(visit)
     const etag = `"${createHash("sha256").update(source).digest("base64url")}"`

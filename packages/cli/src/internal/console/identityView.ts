@@ -7,11 +7,11 @@ import {
   type Call,
   callsIn,
   type Content,
-  dateOf,
   type Markup,
   markup,
   pill,
   rowsOf,
+  timeOf,
   valueOf
 } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
@@ -57,7 +57,7 @@ const holderOf = Effect.fnUntraced(function* ({ stories }: Visit, holder: Holder
     ["Session", call ? markup`<a href="${linkTo({ session })}">${session}</a>` : `${session} (deleted)`],
     ["Call", call && markup`<a href="${linkTo({ session, call: inStory?.id })}">${call.tool}</a>`],
     ["Parameters", call && valueOf(call.params)],
-    ["Began", at !== undefined && [dateOf(at), " · ", ago(at)]],
+    ["Began", at !== undefined && [timeOf(at), " · ", ago(at)]],
     ["In the inbox", open.map(entryLink)]
   ])}`
 })
@@ -76,7 +76,7 @@ const detailOf = Effect.fnUntraced(function* (visit: Visit, identity: Identity) 
   const released = releases.map(
     ({ at, by, note }) =>
       [
-        dateOf(at),
+        timeOf(at),
         markup`<span class="text">${by === undefined ? "Released" : `Released by ${by}`}${note && `: ${note}`}</span>`
       ] as const
   )

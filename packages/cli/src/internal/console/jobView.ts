@@ -1,27 +1,64 @@
 /**
- * Says for what a job waits, and lets a person stop or retry it.
+ * Says what a job is and for what it waits, and lets a person stop or retry it.
  */
-import { Session } from "@toolscope/core"
-import { type Content, markup } from "@toolscope/trace/internal/shared/story"
+import type { ProgramJob } from "@toolscope/cluster/internal/shared/programJob"
+import { type Log, Session } from "@toolscope/core"
+import { checkRetry, stopAsOperator } from "@toolscope/core/internal/shared/inbox"
+import { callsIn, type Content, markup, plain, rowsOf, timeOf, valueOf } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
-import { waitStatuses } from "../sessions/jobWaits.ts"
+import { isOverdue } from "../sessions/advice.ts"
+import { type JobWait, waitStatuses } from "../sessions/jobWaits.ts"
 import type { Told } from "../sessions/stories.ts"
 import { linkTo, orProblem, Problem, type Visit } from "./parts.ts"
 
 const nextRunOf = (isServed: boolean): string =>
   isServed ? "Its runner does the rest." : "Your application must run it again."
 
-export const waitOf = ({ job }: Told): Content => {
-  if (job?.wait === undefined) return false
-  const { for: cause, nestedJob, why } = job.wait
+const linksTo = (jobs: ReadonlyArray<string>): Content =>
+  jobs.map((session, i) => [i > 0 && ", ", markup`<a href="${linkTo({ session })}">${plain(session, 100)}</a>`])
+
+export const dueOf = ({ at, words }: NonNullable<JobWait["due"]>): Content =>
+  isOverdue(at, Date.now())
+    ? markup`It was due at ${timeOf(at)}, but no process has run it since`
+    : [words, " ", timeOf(at)]
+
+export const waitOf = ({ due, for: cause, jobs = [], why }: JobWait, isServed: boolean): Content => {
   const { tone, words } = waitStatuses[cause]
-  const link = nestedJob !== undefined && markup` <a href="${linkTo({ session: nestedJob })}">${nestedJob}</a>`
-  const next = cause === "run" && ` ${nextRunOf(job.isServed)}`
-  return markup`<p class="box outcome ${tone}"><span class="text"><b>${words}.</b> ${why}${link}.${next}</span></p>`
+  const reason = why !== "" && [" ", why, jobs.length > 0 && " ", linksTo(jobs), "."]
+  const next = cause === "run" && ` ${nextRunOf(isServed)}`
+  return markup`<p class="box outcome ${tone}"><span class="text"><b>${words}.</b>${reason}${due && [" ", dueOf(due), "."]}${next}</span></p>`
+}
+
+export const programRowsOf = (program: ProgramJob | undefined): ReadonlyArray<readonly [string, Content]> => [
+  ["Program", program?.program],
+  ["Input", program?.input !== undefined && valueOf(program.input, 5_000)],
+  ["Parent", linksTo(program?.parents ?? [])],
+  ["Queued behind it", linksTo(program?.queuedAfter ?? [])]
+]
+
+const maxFailures = 5
+
+export const jobFactsOf = ({ job, program, state, story }: Told): Content => {
+  if (job === undefined) return false
+  const { earlierFailures, stop, wait } = job
+  const hasFailed = state === "failed" || wait?.for === "operator"
+  const failed = hasFailed ? callsIn(story.steps).findLast(({ error }) => error !== undefined) : undefined
+  const failures = earlierFailures
+    .slice(-maxFailures)
+    .map(({ at, why }) => markup`<div class="text">${timeOf(at)}: ${plain(why, 500)}</div>`)
+  return [
+    wait && waitOf(wait, job.isServed),
+    rowsOf([
+      ...programRowsOf(program),
+      ["Stopped", stop && [`by ${stop.by ?? "the application"}, at `, timeOf(stop.at)]],
+      ["Last failed call", failed && markup`<span class="text">${failed.tool}: ${plain(failed.error!, 500)}</span>`],
+      ["Earlier failures", failures]
+    ])
+  ]
 }
 
 /** A stop is for good, so it takes a second click. */
-const stopForm = (id: string): Content => markup`
+export const stopForm = (id: string): Content => markup`
   <form id="stop-job-${id}" class="decide" data-entry="${id}">
     <details>
       <summary>Stop this job…</summary>
@@ -36,12 +73,23 @@ const retryForm = (id: string): Content => markup`
     <span class="meta">It continues at its failed call. Finished calls keep their results.</span>
   </form>`
 
-export const jobFormsOf = ({ id, job, state }: Told): Content =>
-  job !== undefined && [job.canStop && stopForm(id), state === "failed" && retryForm(id)]
+const retryOf = (log: Log.Log, id: string): Effect.Effect<Content, Log.LogError> =>
+  checkRetry(log, id).pipe(
+    Effect.as(retryForm(id)),
+    Effect.catchTag("NotRetried", ({ why }) =>
+      Effect.succeed(markup`<p class="meta text">This job cannot be retried: ${why}.</p>`)
+    )
+  )
+
+export const jobFormsOf = (log: Log.Log, { id, job, state }: Told): Effect.Effect<Content, Log.LogError> =>
+  Effect.map(job !== undefined && state === "failed" ? retryOf(log, id) : Effect.undefined, (retry) => [
+    job?.canStop === true && stopForm(id),
+    retry
+  ])
 
 /** Returns the sentence that confirms the stop. */
-export const stopJob = ({ stories }: Visit, id: string): Effect.Effect<string, Problem> =>
-  Effect.flatMap(orProblem(Session.stop(stories.log, id)), (isStopped) =>
+export const stopJob = ({ by, stories }: Visit, id: string): Effect.Effect<string, Problem> =>
+  Effect.flatMap(orProblem(stopAsOperator(stories.log, id, by)), (isStopped) =>
     isStopped
       ? Effect.succeed("The job is stopped.")
       : new Problem({ status: 409, message: "Nothing was stopped: the job has ended, or is a chat." })

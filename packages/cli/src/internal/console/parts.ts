@@ -25,6 +25,8 @@ export interface Visit {
   readonly by: string
   readonly readOnly: boolean
   readonly query: Query
+  /** That of the reader's browser. */
+  readonly timeZone: string
 }
 
 /** The page shows `message` as text, and marks the inputs whose names are in `fields`. */
@@ -47,7 +49,7 @@ export const linkTo = (query: Query): string =>
   `#${new URLSearchParams(Object.entries(query).filter((pair): pair is [string, string] => pair[1] !== undefined)).toString()}`
 
 export const ago = (time: number): Markup =>
-  markup`<time title="${dateOf(time)}">${Date.now() - time < 120_000 ? "just now" : `${spanOf(Date.now() - time)} ago`}</time>`
+  markup`<time datetime="${new Date(time).toISOString()}" title="${dateOf(time)}">${Date.now() - time < 120_000 ? "just now" : `${spanOf(Date.now() - time)} ago`}</time>`
 
 export const toCopy = (what: string, text: string): Markup =>
   markup`<code>${text}</code> <button type="button" data-copy aria-label="Copy the ${what}">Copy</button>`

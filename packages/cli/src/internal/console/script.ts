@@ -10,6 +10,9 @@ export const header = "x-toolscope-console"
 /** A refusal names the inputs at fault in this header. */
 export const fieldsHeader = "x-toolscope-fields"
 
+/** The reader's time zone, for the days of a filter. */
+export const zoneHeader = "x-toolscope-zone"
+
 export const script = `(() => {
 const app = document.getElementById("app"), notice = document.getElementById("notice")
 let tag = "", shown, asked = 0, timer, fading, typing, isDown = false
@@ -45,7 +48,7 @@ const ask = async (query, init, headers) => {
   const timers = [setTimeout(reportDelay, slowMillis), setTimeout(() => controller.abort(), hopelessMillis)]
   try {
     const address = location.origin + location.pathname + "?" + query
-    const response = await fetch(address, { ...init, signal: controller.signal, redirect: "error", headers: { "${header}": secret ?? "1", ...headers } })
+    const response = await fetch(address, { ...init, signal: controller.signal, redirect: "error", headers: { "${header}": secret ?? "1", "${zoneHeader}": Intl.DateTimeFormat().resolvedOptions().timeZone, ...headers } })
     return { status: response.status, headers: response.headers, text: await response.text() }
   } catch {
     const doubt = init.method === "POST" ? "Your decision may or may not have arrived. It is safe to send it again." : "This page may be out of date."
@@ -88,6 +91,9 @@ const show = (query, html) => {
   if (isNew) rememberPlace()
   // a form that gains or loses a control is made anew, and gets its draft back
   const view = new DOMParser().parseFromString(html, "text/html")
+  // this locale writes the year first. A time with a title, such as "just now", keeps its text
+  for (const time of view.querySelectorAll("time[datetime]"))
+    time[time.title ? "title" : "textContent"] = new Date(time.dateTime).toLocaleString("sv-SE", { timeZoneName: "short" })
   for (const old of earlierForms) {
     const next = view.getElementById(old.getAttribute("id"))
     if (next === null || countControls(next) !== countControls(old)) old.remove()
@@ -155,6 +161,7 @@ app.addEventListener("submit", async (event) => {
   for (const field of form.elements) field.ariaInvalid = atFault.includes(field) ? "true" : null
   if (status !== 200) (atFault[0] ?? event.submitter).focus()
   isDown = false
+  if (status === 200 && event.submitter.dataset.next) history.pushState(null, "", event.submitter.dataset.next)
   say(text, status === 200 ? "" : "failed")
   refresh()
 })

@@ -2,28 +2,34 @@
  * The list of sessions, and the story of one.
  */
 import { chatOf } from "@toolscope/core/internal/shared/chats"
+import { isStopMark } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
 import {
   type Call,
   callsIn,
   costText,
-  dateOf,
+  type Content,
   headOf,
   isOpen,
+  lineOf,
   type Markup,
   markup,
   pill,
   plain,
+  rowsOf,
   statusOfEntry,
   stepsOf,
+  timeOf,
   type View
 } from "@toolscope/trace/internal/shared/story"
+import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
-import { waitStatuses } from "../sessions/jobWaits.ts"
+import { capitalize } from "effect/String"
+import { describeQueue, type JobWait, stoppedStatus, waitStatuses } from "../sessions/jobWaits.ts"
 import { cursorOf, placeOf } from "../sessions/sessionList.ts"
 import { states, type Told } from "../sessions/stories.ts"
 import { identityLinkIn } from "./identityView.ts"
-import { jobFormsOf, waitOf } from "./jobView.ts"
+import { dueOf, jobFactsOf, jobFormsOf, programRowsOf, stopForm, waitOf } from "./jobView.ts"
 import { ago, linkTo, orProblem, Problem, type Query, search, select, type Visit } from "./parts.ts"
 import { stopFormIn } from "./stopCall.ts"
 
@@ -35,9 +41,24 @@ export const linksIn = ({ all, session }: Query): NonNullable<View["links"]> => 
 
 const maxOpen = 10
 
-export const sessionView = ({ query, readOnly, stories }: Visit): Effect.Effect<Markup, Problem> =>
-  Effect.map(orProblem(stories.find(query["session"]!)), (told) => {
-    if (told === undefined) return markup`<main class="page"><p class="empty">The log has no such session.</p></main>`
+/** The job of a `Program` has no session before its first run. */
+const unbegunView = Effect.fnUntraced(function* ({ readOnly, stories }: Visit, id: string) {
+  const program = yield* stories.program(id)
+  if (program === undefined) return markup`<main class="page"><p class="empty">The log has no such session.</p></main>`
+  const isStopped = (yield* stories.log.mail(id)).some(isStopMark)
+  const wait = describeQueue(program.queuedBehind ?? [])
+  return markup`
+    <main id="session" class="page">
+      <h1><span class="text">${id}</span> ${pill(isStopped ? stoppedStatus : waitStatuses.queue)}</h1>
+      ${!isStopped && waitOf(wait, true)}${rowsOf(programRowsOf(program))}${!readOnly && !isStopped && stopForm(id)}
+    </main>`
+})
+
+export const sessionView = (visit: Visit): Effect.Effect<Markup, Problem> =>
+  Effect.gen(function* () {
+    const { query, readOnly, stories } = visit
+    const told = yield* stories.find(query["session"]!)
+    if (told === undefined) return yield* unbegunView(visit, query["session"]!)
     const { background, entries, id, owner, startedAt, status, story } = told
     const open = entries.filter(isOpen).slice(0, maxOpen)
     const link = (session: string) => markup`<a href="${linkTo({ session })}">${session}</a> `
@@ -47,17 +68,17 @@ export const sessionView = ({ query, readOnly, stories }: Visit): Effect.Effect<
     const actions: View["actions"] = (call) => [toStop?.(call), toIdentity(call)]
     return markup`
       <main id="session" class="page">
-        ${headOf(story, status, owner && `belongs to ${owner}`, `began ${dateOf(startedAt)}`, chat)}
-        ${waitOf(told)}
+        ${headOf(story, status, owner && `belongs to ${owner}`, ["began ", timeOf(startedAt)], chat)}
+        ${jobFactsOf(told)}
         <p class="open">${open.map(
           (entry) =>
             markup`<a href="${linkTo({ entry: entry.id })}">${entry.tool}: ${statusOfEntry(entry).words.toLowerCase()}</a>`
         )}</p>
-        ${!readOnly && jobFormsOf(told)}
+        ${!readOnly && (yield* jobFormsOf(stories.log, told))}
         ${stepsOf(story.steps, { focus: query["call"], links: linksIn(query), actions })}
         ${background.length > 0 && markup`<h2>Background calls</h2>${background.map(link)}`}
       </main>`
-  })
+  }).pipe(orProblem)
 
 const outcomes = ["Succeeded", "Failed", "Cancelled", "Unknown", "Skipped", "Denied", "Suspended"]
 
@@ -95,19 +116,34 @@ const hasOutcome = (call: Call, outcome: string | undefined): boolean =>
 const isInState = ({ job, state }: Told, wanted: string): boolean =>
   job?.wait === undefined ? wanted === state : wanted === job.wait.for || wanted === "suspended"
 
-const passes = ({ outcome, state, tool }: Query, told: Told): boolean =>
+const matches = (wanted: string | undefined, name: string | undefined): boolean =>
+  wanted === undefined || wanted.toLowerCase() === name?.toLowerCase()
+
+/** A digest matches only one spelling, so try the usual ones. */
+const listSpellings = (name: string): ReadonlyArray<string> => [
+  name,
+  name.toLowerCase(),
+  name.toUpperCase(),
+  capitalize(name.toLowerCase())
+]
+
+const passes = ({ outcome, owner, state, tool }: Query, told: Told): boolean =>
+  (matches(owner, told.owner) || listSpellings(owner!).some(told.isOwnedBy)) &&
   (state === undefined || isInState(told, state)) &&
   ((tool ?? outcome) === undefined ||
-    callsIn(told.story.steps).some((call) => (tool ?? call.tool) === call.tool && hasOutcome(call, outcome)))
+    callsIn(told.story.steps).some((call) => matches(tool, call.tool) && hasOutcome(call, outcome)))
 
-const rowOf = ({ id, job, owner, status, story, updatedAt }: Told): Markup => {
+const briefOf = ({ due, jobs = [], why }: JobWait): Content =>
+  why === "" && due !== undefined ? dueOf(due) : plain(`${why} ${jobs.join(", ")}`, 200)
+
+const rowOf = ({ id, job, owner, program, status, story, updatedAt }: Told): Markup => {
   const [first] = story.steps.flatMap((step) => (step.kind === "said" ? [step.text] : []))
   const tools = [...new Set(callsIn(story.steps).map(({ tool }) => tool))].join(", ")
-  const facts = [owner ?? "", tools, costText(story.cost)].filter((fact) => fact !== "")
+  const facts = [program?.program ?? "", owner ?? "", tools, costText(story.cost)].filter((fact) => fact !== "")
   return markup`
     <li><a class="row" href="${linkTo({ session: id })}">
       <span class="line"><b>${plain(id, 100)}</b>${pill(status)}</span>
-      <span class="brief">${plain(job?.wait === undefined ? (first ?? "") : `${job.wait.why} ${job.wait.nestedJob ?? ""}`, 200)}</span>
+      <span class="brief">${job?.wait === undefined ? plain(first ?? lineOf(program?.input), 200) : briefOf(job.wait)}</span>
       <span class="meta">${ago(updatedAt)}${facts.map((fact) => ` · ${plain(fact, 120)}`)}</span>
     </a></li>`
 }
@@ -116,17 +152,20 @@ const pageSize = 25
 /** Most filters need a replay of each session, so one request looks at so many at most, and for so many milliseconds. */
 const [maxSessions, maxMillis] = [2_000, 2_000]
 
-const day = 86_400_000
-
-const dayOf = (text: string | undefined, offset: number): Effect.Effect<number | undefined, Problem> => {
+/** The beginning of the day that comes so many `days` after the one in `text`. */
+const dayOf = (
+  text: string | undefined,
+  days: number,
+  timeZone: string
+): Effect.Effect<number | undefined, Problem> => {
   if (text === undefined) return Effect.undefined
-  const time = Date.parse(text)
-  return Number.isNaN(time)
+  const day = DateTime.makeZoned(text, { timeZone, adjustForTimeZone: true })
+  return day._tag === "None"
     ? new Problem({ status: 400, message: `${text} is no date: write it as 2026-12-31.` })
-    : Effect.succeed(time + offset)
+    : Effect.succeed(DateTime.toEpochMillis(DateTime.add(day.value, { days })))
 }
 
-export const sessionsView = ({ query, stories }: Visit): Effect.Effect<Markup, Problem> =>
+export const sessionsView = ({ query, stories, timeZone }: Visit): Effect.Effect<Markup, Problem> =>
   Effect.gen(function* () {
     const { id, outcome, owner, state, tool } = query
     const after = yield* Effect.mapError(
@@ -134,14 +173,15 @@ export const sessionsView = ({ query, stories }: Visit): Effect.Effect<Markup, P
       ({ message }) => new Problem({ status: 400, message })
     )
     const limit = (id ?? outcome ?? owner ?? state ?? tool) === undefined ? pageSize + 1 : maxSessions
-    const [since, before] = [yield* dayOf(query["from"], 0), yield* dayOf(query["to"], day)]
+    const [since, before] = [yield* dayOf(query["from"], 0, timeZone), yield* dayOf(query["to"], 1, timeZone)]
     const sessions = yield* stories.log.page({ after, before, limit, since })
     // A session with exactly this id comes first, however old it is.
     const exact = id === undefined || after !== undefined ? [] : yield* stories.log.page({ before, id, since })
     const [found, until] = [[] as Array<Told>, Date.now() + maxMillis]
     let last: SqlLog.StoredSession | undefined
     const addIfItPasses = Effect.fnUntraced(function* (session: SqlLog.StoredSession) {
-      if (owner !== undefined && (yield* stories.control(session.id)).owner !== owner) return
+      // a chat of another user needs no replay
+      if (owner !== undefined && !matches(owner, (yield* stories.control(session.id)).owner ?? owner)) return
       const told = yield* stories.tell(session)
       if (passes(query, told)) found.push(told)
     })
@@ -154,7 +194,7 @@ export const sessionsView = ({ query, stories }: Visit): Effect.Effect<Markup, P
     const next = last !== undefined && (last !== sessions.at(-1) || sessions.length === limit) ? last : undefined
     const older =
       next &&
-      markup`<a class="more" href="${linkTo({ ...query, after: cursorOf(next) })}">Sessions before ${dateOf(next.updatedAt)}</a>`
+      markup`<a class="more" href="${linkTo({ ...query, after: cursorOf(next) })}">Sessions before ${timeOf(next.updatedAt)}</a>`
     return markup`
       <main id="sessions" class="page">
         ${filtersOf(query)}

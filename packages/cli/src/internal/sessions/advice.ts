@@ -8,12 +8,14 @@ import {
   isEntryHeldBack,
   isStuckJob
 } from "@toolscope/core/internal/shared/inbox"
+import { keepsTrying } from "@toolscope/trace/internal/shared/story"
 
 const mendOrder =
   "look up the earlier writes of its scope. If any is missing, make it again (book again), or take everything back (refund) and release each identity"
 
 export const adviceOf = (entry: InboxEntry): string => {
   const { kind, review } = entry
+  if (keepsTrying(entry)) return "It continues by itself once its service is back. Or end it for good"
   if (isStuckJob(entry)) return "Remove the cause that its error names, and run the job again. Or end it for good"
   if (review === "unfinished") return "If your application will run the job again, wait. Otherwise end it for good"
   if (review === "doubled") return "Look both up at their service. Remove this one there only if the earlier one stands"
@@ -38,6 +40,8 @@ export const findLastStep = (entry: InboxEntry): string | undefined => {
 /** A worker begins a due try within so many milliseconds. */
 const usualDelayMillis = 5_000
 
+export const isOverdue = (dueAt: number, now: number): boolean => now >= dueAt + usualDelayMillis
+
 /** The log does not list its workers. Only a try shows that one exists, and only until the next try is overdue. */
-export const hasWorker = ({ nextTry = 0, tries = [] }: InboxEntry, now: number): boolean =>
-  tries.length > 0 && now < nextTry + usualDelayMillis
+export const hasWorker = (entry: InboxEntry, now: number): boolean =>
+  ((entry.tries?.length ?? 0) > 0 || keepsTrying(entry)) && !isOverdue(entry.nextTry ?? 0, now)

@@ -2,6 +2,7 @@
  * Reads the stories of stored sessions. A page asks for the same ones every second, so we replay a session only if its
  * ticks or mailboxes have changed.
  */
+import type { ProgramJob } from "@toolscope/cluster/internal/shared/programJob"
 import type { Inbox, Log } from "@toolscope/core"
 import { backgroundSessionsIn, chatOf, findChatOwner, readControlMailbox } from "@toolscope/core/internal/shared/chats"
 import { inboxMailboxOf } from "@toolscope/core/internal/shared/inbox"
@@ -12,7 +13,7 @@ import { make, type Status, type Story } from "@toolscope/trace/internal/shared/
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { hostname } from "node:os"
-import { afterExpiries, type JobState, readJobState, statusOfJob } from "./jobWaits.ts"
+import { afterExpiries, inQueue, type JobState, readJobState, statusOfJob } from "./jobWaits.ts"
 import { isAlive, type Progress, progressOf, stateOf, type Summary } from "./summary.ts"
 
 export interface Told extends SqlLog.StoredSession {
@@ -27,6 +28,9 @@ export interface Told extends SqlLog.StoredSession {
   /** The sessions of those background calls. */
   readonly background: ReadonlyArray<string>
   readonly owner: string | undefined
+  readonly isOwnedBy: Facts["isOwnedBy"]
+  /** Present for the job of a `Program`. */
+  readonly program: ProgramJob | undefined
   /** Its own calls of tools with `once`. */
   readonly claiming: Facts["claiming"]
 }
@@ -115,6 +119,11 @@ export class Stories {
     }))
   }
 
+  program(id: string): Effect.Effect<ProgramJob | undefined, Log.LogError> {
+    const load = Effect.promise(() => import("@toolscope/cluster/internal/shared/programJob"))
+    return Effect.flatMap(load, ({ readProgramJob }) => readProgramJob(this.log, id))
+  }
+
   tell(session: SqlLog.StoredSession): Effect.Effect<Told, Log.LogError> {
     return Effect.gen({ self: this }, function* () {
       const now = yield* Clock.currentTimeMillis
@@ -130,11 +139,14 @@ export class Stories {
       const sign = JSON.stringify([state, entries])
       if (replayed.last?.sign !== sign)
         replayed.last = { sign, story: make(session.id, replayed.facts, entries, state === "running") }
-      const job = replayed.job && afterExpiries(replayed.job, entries)
+      const program = replayed.job?.isServed === true ? yield* this.program(session.id) : undefined
+      const job = replayed.job && inQueue(afterExpiries(replayed.job, entries), program)
       const status = statusOfJob(job, entries) ?? states[state]
       return {
         ...session,
         ...control,
+        isOwnedBy: replayed.facts.isOwnedBy,
+        program,
         story: replayed.last.story,
         state,
         job,

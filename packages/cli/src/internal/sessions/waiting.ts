@@ -3,13 +3,14 @@
  */
 import { type Log, Session } from "@toolscope/core"
 import { serviceOfKeeper } from "@toolscope/core/internal/shared/chats"
-import { findWakeTime, isStopMark, readServiceName } from "@toolscope/core/internal/shared/inbox"
+import { findWakeTime, isStopMark, readServiceName, stopAsOperator } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import { fault, Refusal } from "../refusal.ts"
 import { oneLine } from "../terminal/text.ts"
 import { orRefuse } from "./logs.ts"
 import type { Printed } from "./printed.ts"
 import { isOver, type Summary, summaryOf } from "./summary.ts"
+import { userName } from "./user.ts"
 
 export interface Waiting {
   /** When the job can continue without an answer. */
@@ -50,7 +51,7 @@ export const stopSession = Effect.fnUntraced(function* (
   const keeper = yield* orRefuse(target, readServiceName(log, id))
   if (serviceOfKeeper(keeper) !== undefined)
     return yield* refuse(`${id} is a chat, which continues with its next message: stop its reply with chat.stop`)
-  const isStopped = yield* orRefuse(target, Session.stop(log, id))
+  const isStopped = yield* orRefuse(target, stopAsOperator(log, id, userName()))
   const current = yield* orRefuse(target, summaryOf(log, session))
   if (!isStopped) return yield* refuse(`nothing was stopped: ${id} is ${current.state}`)
   const rest = isOver(current) ? "" : `: ${describeRestOfStop(keeper !== "")}`

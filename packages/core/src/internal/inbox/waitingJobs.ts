@@ -7,6 +7,7 @@
  * - **One alert for a failed undo.** If the job has died of it, the job's own alert waits until the undo's entry is closed.
  */
 import type { Json } from "effect/Schema"
+import { isCallError } from "../../CallError.ts"
 import type { InboxEntry } from "../../Format.ts"
 import { describeIssues } from "../data/json/codec.ts"
 import { omitUndefined } from "../data/json/json.ts"
@@ -16,10 +17,10 @@ import type { InboxRecords, Wait, WriteWait } from "../log/inbox/records.ts"
 import { callId } from "../run/looseEnds.ts"
 import { findJsonSchemaIssues } from "../tool/approvalAnswer.ts"
 import { listCalls } from "./finals.ts"
-import type { History, StoredCall } from "./history.ts"
+import type { History, LooseEnd, StoredCall } from "./history.ts"
 import { firstAlertName, isStuckJob } from "./unfinished.ts"
 
-type Item = Row & { readonly pendingNotification?: string }
+type Item = Row & { readonly pendingNotification?: string; readonly looseEnd?: LooseEnd }
 
 export interface WaitingJob {
   readonly session: string
@@ -39,8 +40,11 @@ export const findAwaitedWrite = (wait: Wait | undefined, id: string): WriteWait 
 const findLandingTime = (records: InboxRecords, { call, inFlight }: WriteWait, now: number): number =>
   inFlight === undefined ? 0 : records.quietSince([call], inFlight.since, false, now) + inFlight.millis
 
-/** Makes an entry that only asks for the result of a write, which is no longer in doubt. */
-const makeResultItem = (job: WaitingJob, { call: id, entry, key, why }: WriteWait): ReadonlyArray<Item> => {
+/** Makes an entry from a wait alone, for a write that the ticks no longer show as in doubt. */
+const makeItemOfWait = (
+  job: Omit<WaitingJob, "nextClaimTime">,
+  { call: id, entry, key, why }: WriteWait
+): ReadonlyArray<Item> => {
   const { history, keeper, records, session, wait } = job
   const storedCall = listCalls(history).find(
     ({ call, storedRun }) => callId(session, storedRun.run.opening.place, call.spec.index) === id
@@ -52,6 +56,39 @@ const makeResultItem = (job: WaitingJob, { call: id, entry, key, why }: WriteWai
   return closed === undefined
     ? [{ ...idleRow, state: "open", entry: { ...fields, owner: "person" } }]
     : [{ ...idleRow, state: "closed", entry: { ...fields, owner: "nobody", closed } }]
+}
+
+/**
+ * The ticks lack the end of a held attempt, and show no doubt once the job has continued. So its waits supply the error
+ * of an entry, and the whole of one that somebody has closed.
+ */
+export const withEarlierWaits = <I extends Item>(
+  job: Omit<WaitingJob, "nextClaimTime" | "wait">,
+  items: ReadonlyArray<I>
+): ReadonlyArray<I | Item> => {
+  const { records } = job
+  const writes = records.listInOrder("waits", "job").flatMap((wait) => wait.writes.map((write) => ({ wait, write })))
+  const ofDoubts = writes.filter(({ write }) => write.key !== undefined)
+  if (ofDoubts.length === 0) return items
+  const errorsByKey = new Map(ofDoubts.flatMap(({ write }) => (write.hasHappened ? [] : [[write.key, write.why]])))
+  const withError = (item: I): I => {
+    const { key, kind } = item.entry
+    const error = item.looseEnd?.call.lastError
+    const lacksError = error === undefined || (isCallError(error) && error.reason._tag === "ProcessEnded")
+    const why = kind === "doubt" && lacksError ? errorsByKey.get(key) : undefined
+    return why === undefined ? item : { ...item, entry: { ...item.entry, error: why } }
+  }
+  const listed = new Set(items.map(({ entry }) => entry.id))
+  const closed = new Map(
+    ofDoubts.flatMap((one) => {
+      const id = one.write.entry!
+      return listed.has(id) || records.closingOf(id) === undefined ? [] : [[id, one] as const]
+    })
+  )
+  return [
+    ...items.map(withError),
+    ...[...closed.values()].flatMap(({ wait, write }) => makeItemOfWait({ ...job, wait }, write))
+  ]
 }
 
 const awaitedResultReasons = {
@@ -112,7 +149,11 @@ const assignStuckJob = <I extends Item>({ records, wait }: WaitingJob, item: I):
   const handBack = findHandBack(records)
   if (handBack === undefined) {
     const why = item.entry.owner === "person" ? describeStandstill(wait) : undefined
-    const entry = { ...item.entry, ...omitUndefined({ why, outage: findOutage(wait) }), canRetry: true }
+    const entry = {
+      ...item.entry,
+      ...omitUndefined({ why, outage: findOutage(wait), nextTry: wait.for === "service" ? wait.next : undefined }),
+      canRetry: true
+    }
     const isSilent = records.get("told", entry.id, silenceName(records)) !== undefined
     return { ...(isSilent ? withoutAlert(item) : item), entry }
   }
@@ -141,7 +182,7 @@ export const applyWait = <I extends Item>(job: WaitingJob, items: ReadonlyArray<
   const isListed = ({ entry: id }: WriteWait): boolean => items.some(({ entry }) => entry.id === id)
   const resultItems = wait.writes
     .filter((write) => write.hasHappened === true && !isListed(write))
-    .flatMap((write) => makeResultItem(job, write))
+    .flatMap((write) => makeItemOfWait(job, write))
   return [...items, ...resultItems].flatMap((item) => {
     const { entry } = item
     if (entry.closed !== undefined) return [item]

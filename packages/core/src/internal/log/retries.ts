@@ -13,6 +13,7 @@ export interface StoredRetry {
   readonly at: number
   /** Absent if a nested job had failed. */
   readonly tool?: string
+  readonly error?: string
   readonly isAutomatic: boolean
 }
 
@@ -20,7 +21,11 @@ export const listRetries = (ticks: ReadonlyArray<Json>): ReadonlyArray<StoredRet
   asTicks(ticks).flatMap(({ retry, time }) =>
     retry === undefined
       ? []
-      : { at: time, ...omitUndefined({ tool: retry.tool }), isAutomatic: retry.isAutomatic === true }
+      : {
+          at: time,
+          ...omitUndefined({ tool: retry.tool, error: retry.error }),
+          isAutomatic: retry.isAutomatic === true
+        }
   )
 
 /** Whether this part of a kept tick stays too. */

@@ -4,7 +4,7 @@
 export { hashOf, headOf, pageOf, pill, stepsOf, type View } from "../story/html.ts"
 export { linesOf } from "../story/lines.ts"
 export { costText, make } from "../story/make.ts"
-export { type Content, dateOf, lineOf, Markup, markup, rowsOf, valueOf } from "../story/markup.ts"
+export { type Content, dateOf, lineOf, Markup, markup, rowsOf, timeOf, valueOf } from "../story/markup.ts"
 export { storySheet } from "../story/sheet.ts"
 export {
   callsIn,
@@ -13,6 +13,7 @@ export {
   headingOf,
   isAnswerUnread,
   isOpen,
+  keepsTrying,
   promptOf,
   statusOfEntry,
   statusOfOpen,

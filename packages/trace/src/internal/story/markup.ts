@@ -28,6 +28,10 @@ export const markup = (parts: TemplateStringsArray, ...contents: ReadonlyArray<C
 
 export const dateOf = (time: number): string => `${new Date(time).toISOString().slice(0, 19).replace("T", " ")} UTC`
 
+/** The console's script turns this into the reader's time zone. */
+export const timeOf = (time: number): Markup =>
+  markup`<time datetime="${new Date(time).toISOString()}">${dateOf(time)}</time>`
+
 /** Cuts a text, and says how much is missing. */
 export const clipped = (text: string, max: number): string =>
   text.length <= max ? text : `${text.slice(0, max)}… (${grouped(text.length - max)} more characters)`
@@ -62,5 +66,5 @@ export const valueOf = (json: Json, max = Infinity): Markup => {
 }
 
 /** A list of the rows that have something to show. */
-export const rowsOf = (rows: ReadonlyArray<readonly [name: string, Content]>): Markup =>
+export const rowsOf = (rows: ReadonlyArray<readonly [name: Content, Content]>): Markup =>
   markup`<dl>${rows.map(([name, value]) => sourceOf(value) !== "" && markup`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`

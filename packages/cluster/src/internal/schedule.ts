@@ -4,6 +4,7 @@
  * - **The id is the time**, so an alarm that rings twice starts no second job.
  * - **An alarm covers every time until now.** `ClusterCron` sets the next one from the present, and would skip those between.
  */
+import { logError, logWarning } from "@toolscope/core/internal/shared/mistakes"
 import * as Clock from "effect/Clock"
 import * as ClusterCron from "effect/cluster/ClusterCron"
 import * as Entity from "effect/cluster/Entity"
@@ -98,7 +99,7 @@ export const layerSchedule = <I>(
         ).pipe(
           Effect.catchDefect(Effect.fail),
           Effect.catch((error) =>
-            Effect.logError(`toolscope: the schedule "${name}" has not started ${idOf(name, millis)}: ${String(error)}`)
+            logError(`toolscope: the schedule "${name}" has not started ${idOf(name, millis)}: ${String(error)}`)
           )
         )
 
@@ -106,7 +107,7 @@ export const layerSchedule = <I>(
         const alarm = DateTime.toEpochMillis(yield* ClusterCron.CurrentScheduledTime)
         let time = findFirstTime(cron, alarm, yield* Clock.currentTimeMillis)
         if (time > nextAfter(cron, alarm - 1))
-          yield* Effect.logWarning(
+          yield* logWarning(
             `toolscope: no runner was up for a long time, so the schedule "${name}" skips its times before ${idOf(name, time)}`
           )
         for (let now; time <= (now = yield* Clock.currentTimeMillis) + marginMillis; time = nextAfter(cron, time)) {

@@ -53,7 +53,13 @@ describe("the frozen types", () => {
 })
 
 describe("a stored log replays as in the release that wrote it", () => {
+  // 0.13 did not list a closed doubt once its job had continued
+  const gains: Record<string, object> = {
+    "0.13.0/stored/Records-waits.json": { closed: [{ kind: "doubt", tool: "pay", closed: { as: "happened" } }] }
+  }
   for (const { file, replayed, sessions } of fixtures)
     // a later release may add fields to its results
-    it.effect(file, () => Effect.map(replay(sessions), (results) => expect(results).toMatchObject(replayed)))
+    it.effect(file, () =>
+      Effect.map(replay(sessions), (results) => expect(results).toMatchObject({ ...replayed, ...gains[file] }))
+    )
 })

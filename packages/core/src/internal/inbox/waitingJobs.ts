@@ -72,8 +72,9 @@ export const withEarlierWaits = <I extends Item>(
   if (ofDoubts.length === 0) return items
   const errorsByKey = new Map(ofDoubts.flatMap(({ write }) => (write.hasHappened ? [] : [[write.key, write.why]])))
   const withError = (item: I): I => {
+    if (item.looseEnd === undefined) return item
     const { key, kind } = item.entry
-    const error = item.looseEnd?.call.lastError
+    const error = item.looseEnd.call.lastError
     const lacksError = error === undefined || (isCallError(error) && error.reason._tag === "ProcessEnded")
     const why = kind === "doubt" && lacksError ? errorsByKey.get(key) : undefined
     return why === undefined ? item : { ...item, entry: { ...item.entry, error: why } }

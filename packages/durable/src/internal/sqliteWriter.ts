@@ -6,7 +6,7 @@
  * | the write-ahead log is gone | fail, now and from then on. A new connection would share the stale index of any other in this process |
  * | the lock is gone, which only Linux shows | open the file again, which takes a new lock |
  *
- * The write-ahead log is checked after each statement too, because it may go while the statement runs.
+ * The write-ahead log is checked after each statement that may write too, because it may go while the statement runs.
  */
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import * as Effect from "effect/Effect"
@@ -37,7 +37,10 @@ type OpenClient = (filename: string) => Effect.Effect<SqlClient.SqlClient, SqlEr
 
 const checkAfterStatements = (connection: SqliteConnection, check: OpenFile["checkWal"]): SqliteConnection => ({
   isTransaction: () => connection.isTransaction(),
-  execute: (...args) => Effect.tap(connection.execute(...args), check),
+  execute: (text, ...rest) =>
+    /^\s*SELECT\b/.test(text)
+      ? connection.execute(text, ...rest)
+      : Effect.tap(connection.execute(text, ...rest), check),
   executeRaw: (...args) => Effect.tap(connection.executeRaw(...args), check),
   executeValues: (...args) => Effect.tap(connection.executeValues(...args), check),
   // A failed `BEGIN` or `ROLLBACK` would leave its transaction open, and other processes locked out.

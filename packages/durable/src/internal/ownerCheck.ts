@@ -5,6 +5,7 @@ import type { SqlClient } from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
 import { makeBatcher } from "./batcher.ts"
 import { retryTransient } from "./failure.ts"
+import { isPostgres } from "./ids.ts"
 
 export type OwnerCheck = (session: string, token: number) => Effect.Effect<boolean, SqlError>
 
@@ -18,7 +19,7 @@ export const makeOwnerCheck = (sql: SqlClient): OwnerCheck => {
       retryTransient(sql`SELECT 1 FROM toolscope_sessions WHERE id = ${session} AND owner = ${token}`),
       Arr.isReadonlyArrayNonEmpty
     )
-  if (sql.driver !== "pg") return checkOne
+  if (!isPostgres(sql)) return checkOne
   const readTokens = makeBatcher((sessions: ReadonlyArray<string>) =>
     Effect.map(
       // OFFSET keeps the planner to one lookup for each session, however small the table was when it made its plan

@@ -71,3 +71,51 @@ describe.each([
     })
   )
 })
+
+it.live("many owners share the check of their tokens, and only the replaced one fails", () =>
+  Effect.gen(function* () {
+    const url = postgres.newDatabase()
+    const [log, otherProcess] = [yield* PostgresLog.make(url), yield* PostgresLog.make(url)]
+    const ids = Array.from({ length: 200 }, (_, i) => `it's "job" \\ ${i}`)
+    const sessions = yield* Effect.forEach(ids, (id) => log.open(id))
+    yield* otherProcess.open(ids[7]!)
+    const write = vi.spyOn(Socket.prototype, "write")
+    onTestFinished(() => write.mockRestore())
+    const flushed = yield* Effect.forEach(sessions, ({ flush }) => Effect.isSuccess(flush), {
+      concurrency: "unbounded"
+    })
+    assert.isBelow(write.mock.calls.length, 20)
+    assert.deepStrictEqual(
+      ids.filter((_, i) => !flushed[i]),
+      [ids[7]]
+    )
+  })
+)
+
+it.live("PostgreSQL applies the marks of a tick in the order of their kinds", () =>
+  Effect.gen(function* () {
+    const url = postgres.newDatabase()
+    const opened = yield* (yield* PostgresLog.make(url)).open("job")
+    const start = (call: string) => ({ op: "start", call, hash: "", change: call })
+    const ends = [
+      { op: "undo", change: "undone" },
+      { op: "done", call: "undone" },
+      { op: "troubled", call: "lost" },
+      { op: "done", call: "lost" },
+      { op: "done", call: "kept" },
+      { op: "forget", call: "gone" }
+    ]
+    opened.append({
+      seq: 0,
+      time: 0,
+      age: 0,
+      parts: [],
+      marks: [...ends, ...["undone", "lost", "kept", "gone", "open"].map(start)]
+    })
+    yield* opened.flush
+    assert.strictEqual(
+      postgres.query(url, "SELECT string_agg(id || ' ' || state, ', ' ORDER BY id) FROM toolscope_writes"),
+      "kept done, lost troubled, open running, undone troubled"
+    )
+  })
+)

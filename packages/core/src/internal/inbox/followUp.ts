@@ -11,10 +11,8 @@ import { questionsOf } from "../job/read/storedQuestions.ts"
 import type { Tick } from "../log/encode.ts"
 import type { InboxRecords } from "../log/inbox/records.ts"
 import { concernsQuestion } from "../log/inbox/signs.ts"
+import { programKeeperPrefix } from "../log/programMailbox.ts"
 import { findRestTick } from "../log/waiting.ts"
-
-/** Begins the stored name of the service that works on the inbox entries of a `Program`. */
-export const programKeeperPrefix = "program "
 
 /** Most jobs have ended or wait again by then, and need no follow-up. */
 const followUpAfterMillis = 20_000

@@ -54,8 +54,8 @@ export interface Result {
 }
 
 const below = (n: number): number => Math.floor(Math.random() * n)
-/** With this statement, a transaction of the cluster begins to store a reply. */
-const replyLock = 'SELECT 1 FROM "cluster_messages"'
+/** The statement that stores replies has this text in its parameter. */
+const replyPayload = String.raw`"payload":"{\"_tag\":`
 const program = fileURLToPath(new URL("runner.ts", import.meta.url))
 
 /** Lets the database record ticks from anybody but the last opener. `pid` cannot say who that is, because a release clears it. */
@@ -231,8 +231,8 @@ const play = async ({ hasOnce = true, lease, onRound, rounds, seed }: Options, v
     const at = below(places.length)
     const { child, proxy } = places[at]!
     const { pid } = child
-    // the worst moment: the runner has locked a request of another session, and is about to answer it
-    if (fault === "cut") await Promise.race([proxy.cutAfter(replyLock), setTimeout(3_000)])
+    // the worst moment: the runner has answered a request of another session, and never learns that
+    if (fault === "cut") await Promise.race([proxy.cutAfter(replyPayload), setTimeout(3_000)])
     if (fault !== "restart")
       for (const owner of owners.values()) if (owner.pid === pid) owner.gone ??= [fault, performance.now()]
     await disturb[fault](at)

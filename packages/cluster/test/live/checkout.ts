@@ -53,9 +53,19 @@ export const awaitStatus = <I, A, E>(
   tag: Program.Status<I, A, E>["_tag"]
 ) => poll(program.status(id), (status) => status?._tag === tag)
 
+/** `onPostgres.test.ts` replaces this. */
+export const runners = { make: Runner.sqlite }
+
 /** Starts a runner with these layers, and ends it after the effect. */
 export const onRunner = <E = never>(
   programs: Layer.Layer<never, E, Runner.Runner>,
   file = ":memory:",
   options: Runner.SqliteOptions = {}
-) => Effect.provide(Layer.provideMerge(programs, Runner.sqlite(file, options)), { local: true })
+) =>
+  Effect.provide(
+    Layer.provideMerge(
+      programs,
+      Layer.suspend(() => runners.make(file, options))
+    ),
+    { local: true }
+  )

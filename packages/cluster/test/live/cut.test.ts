@@ -5,6 +5,10 @@ import * as PgClient from "@effect/sql-pg/PgClient"
 import { assert, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Plan, Session } from "@toolscope/core"
 import { PostgresLog } from "@toolscope/durable"
+import { EntityId } from "effect/cluster/EntityId"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import { Sharding } from "effect/cluster/Sharding"
+import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -94,9 +98,17 @@ it.live("the locks of a transaction do not outlive the lease of a runner that wa
     yield* Effect.provideContext(Trip.start("trip-1", "endless"), first)
     yield* Deferred.await(started)
 
-    // this statement locks the request that the runner is about to answer
-    void proxy.cutAfter('SELECT 1 FROM "cluster_messages"')
-    yield* Effect.forkChild(Effect.provideContext(Trip.run("trip-2", "short"), first))
+    // a transaction of the cluster locks the request of the running job, and is then cut off
+    const { cluster } = Context.get(first, Runner.Runner)
+    const storage = Context.get(cluster, MessageStorage)
+    const shard = Context.get(cluster, Sharding).getShardId(EntityId.make("trip-1"), "default")
+    const isCut = Deferred.makeUnsafe<void>()
+    const lockAndCut = Effect.map(storage.resetShards([shard]), () => {
+      proxy.cut()
+      Deferred.doneUnsafe(isCut, Effect.void)
+    })
+    yield* Effect.forkChild(Effect.exit(storage.withTransaction(lockAndCut)))
+    yield* Deferred.await(isCut)
     yield* start(database.href, moved)
     // a runner cannot leave without its database
     yield* Effect.addFinalizer(() => Effect.sync(proxy.heal))
@@ -119,7 +131,7 @@ const startWith = (before: string) =>
       yield* sql.unsafe(
         `CREATE FUNCTION change() RETURNS trigger AS $$ BEGIN ${before} RETURN NEW; END $$ LANGUAGE plpgsql`
       )
-      yield* sql`CREATE TRIGGER change BEFORE INSERT ON cluster_messages FOR EACH ROW EXECUTE FUNCTION change()`
+      yield* sql`CREATE TRIGGER change BEFORE INSERT ON toolscope_cluster_messages FOR EACH ROW EXECUTE FUNCTION change()`
     })
     yield* Effect.provide(change, PgClient.layer({ url: Redacted.make(database) }))
     return runner

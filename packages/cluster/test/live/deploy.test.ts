@@ -189,10 +189,10 @@ describe("a runner without an address", () => {
       // a copy of its row under another name, whose lease never ends
       postgres.query(
         url,
-        `INSERT INTO cluster_runners (address, runner, last_heartbeat, healthy)
-          SELECT replace(address, '.invalid', 'x'), replace(runner, '.invalid', 'x'), NOW() + INTERVAL '1 day', true FROM cluster_runners`
+        `INSERT INTO toolscope_cluster_runners (address, runner, last_heartbeat, healthy)
+          SELECT replace(address, '.invalid', 'x'), replace(runner, '.invalid', 'x'), NOW() + INTERVAL '1 day', true FROM toolscope_cluster_runners`
       )
-      yield* until(() => postgres.query(url, "SELECT COUNT(*) FROM cluster_runners") === "1")
+      yield* until(() => postgres.query(url, "SELECT COUNT(*) FROM toolscope_cluster_runners") === "1")
       yield* until(() => runner.listOwn().length === ids.length)
     })
   )

@@ -6,11 +6,10 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
 import { Runner } from "../../Runner.ts"
-import { EarlierRequests } from "../earlierRequests.ts"
 import { makeUntypedDefinition } from "../list/batch.ts"
 import { Rows } from "../list/rows.ts"
 import { listJobs, type ListOptions, type Page } from "../list/list.ts"
-import { type Cluster, defaultTiming } from "../sharding.ts"
+import { defaultTiming } from "../sharding.ts"
 
 export { maxLimit } from "../list/list.ts"
 
@@ -21,12 +20,12 @@ export const listJobsInLog = (
 ): Effect.Effect<Page<Json, Json, Json>, LogError> =>
   Effect.flatMap(openJobRows(log, "read"), (jobRows) => {
     // a list uses no other service of the cluster
-    const cluster = Context.add(Context.make(Rows, jobRows), EarlierRequests, { list: () => Effect.succeed([]) })
+    const cluster = Context.make(Rows, jobRows)
     const runner = {
       log,
       encryption: encryptionOf(log),
       ...defaultTiming,
-      cluster: cluster as Context.Context<Cluster>
+      cluster: cluster as Runner["Service"]["cluster"]
     }
     return Effect.provideService(listJobs(makeUntypedDefinition(program), options), Runner, runner)
   })

@@ -128,8 +128,8 @@ const readStoredRows = (server: Postgres, database: string, order: number): Read
   [
     `SELECT body FROM toolscope_ticks WHERE split_part(session, '.', 1) = '${order}' ORDER BY session, seq`,
     `SELECT session, question, body FROM toolscope_mail WHERE session ~ '^${order}([.#]|$)'`,
-    `SELECT m.id, m.tag, m.processed, m.last_read, r.payload FROM cluster_messages m
-      LEFT JOIN cluster_replies r ON r.request_id = m.id WHERE split_part(m.entity_id, '.', 1) = '${order}' ORDER BY m.id`
+    `SELECT m.id, m.tag, m.processed, m.last_read, r.payload FROM toolscope_cluster_messages m
+      LEFT JOIN toolscope_cluster_replies r ON r.request_id = m.id WHERE split_part(m.entity_id, '.', 1) = '${order}' ORDER BY m.id`
   ].flatMap((statement) => server.query(database, statement).split("\n"))
 
 /** Adds the ticks, mail and requests of each order with a problem to `storedRows`, because the database ends with the run. */

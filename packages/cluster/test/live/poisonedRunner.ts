@@ -1,0 +1,50 @@
+/**
+ * A runner in a process of its own, for `poison.test.ts`. It prints what happens, and ends when its jobs are settled.
+ * The job `poison` kills it. In the mode `killed`, something else does, a moment after the job `slow` has had its chance.
+ */
+import { Contract, Fanout, Inbox, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
+import { writeSync } from "node:fs"
+import { Program, Runner } from "../../src/index.ts"
+
+const [location = "", mode = "", ...ids] = process.argv.slice(2)
+
+const print = (line: string) => Effect.sync(() => writeSync(1, `${line}\n`))
+const die = Effect.sync(() => process.kill(process.pid, "SIGKILL"))
+
+const Read = Tool.make("read", {
+  parameters: Schema.Struct({ id: Schema.String }),
+  contract: Contract.readOnly,
+  handler: ({ id }) => {
+    if (mode === "mended") return Effect.void
+    // a neighbour's call outlasts the poison's, so it finishes only by running alone
+    return id === "poison" ? Effect.asVoid(Effect.delay(die, 300)) : Effect.sleep(id === "slow" ? "1 minute" : 900)
+  }
+})
+
+const Job = Program.make("Job", { input: Schema.Void })
+
+const live = Job.layer((_, id) => Effect.orDie(Fanout.call(Read, { id })), {
+  inbox: { onPerson: ({ error, session }) => print(`alert ${session}: ${String(error)}`) }
+})
+
+const main = Effect.gen(function* () {
+  const { log } = yield* Runner.Runner
+  for (const id of ids) if ((yield* Job.status(id)) === undefined) yield* Job.start(id, undefined)
+  if (mode === "killed") yield* Effect.delay(die, "2 seconds")
+  if (mode === "mended") for (const { id } of (yield* Inbox.list(log)).items) yield* Inbox.retry(log, id)
+  const readTags = Effect.forEach(ids, (id) => Effect.map(Job.status(id), (status) => status?._tag))
+  const tags = yield* Effect.repeat(readTags, {
+    until: (all) => !all.includes("Running"),
+    schedule: Schedule.spaced(200)
+  })
+  // the worker needs two rounds for a session that a dead process still has
+  if (tags.includes("AwaitsOperator")) yield* Effect.sleep("4 seconds")
+  yield* print(tags.join(" "))
+})
+
+const runner = location.startsWith("postgres") ? Runner.postgres(location) : Runner.sqlite(location)
+await Effect.runPromise(Effect.provide(main, Layer.provideMerge(live, runner)))

@@ -8,8 +8,8 @@ import { Effect, Logger, Schema } from "effect"
 
 const run = <A>(effect: Effect.Effect<A, unknown>) => Effect.runPromise(Effect.provide(effect, Logger.layer([])))
 
-/** The first ticket loses its answer. */
-const makeTracker = () => {
+/** One ticket loses its answer. */
+const makeTracker = (lostNumber = 1) => {
   const titles: Array<string> = []
   const Ticket = Tool.fromPromise("ticket", {
     parameters: Schema.Struct({
@@ -19,7 +19,7 @@ const makeTracker = () => {
     }),
     contract: Contract.request(),
     execute: async ({ title }) => {
-      if (titles.push(title) === 1) throw Object.assign(new Error("lost"), { status: 502 })
+      if (titles.push(title) === lostNumber) throw Object.assign(new Error("lost"), { status: 502 })
     }
   })
   return { titles, Ticket }
@@ -69,4 +69,12 @@ it.each([
   const model = ScriptedModel.layer([[ticket(1)], check("a"), check(mode), "Done."])
   await run(Effect.provide(Agent.run({ prompt: "File them", tools: [Ticket, Check] }), model))
   assert.deepStrictEqual(titles, pages.map(titleOf))
+})
+
+it("a success from before the lost write confirms nothing", async () => {
+  const { Ticket, titles } = makeTracker(2)
+  const Edit = Tool.make("edit", { contract: Contract.idempotent, handler: () => Effect.void })
+  const model = ScriptedModel.layer([[ticket(1)], [{ call: "edit" }], [ticket(2)], [ticket(1)], [ticket(3)], "Done."])
+  await run(Effect.provide(Agent.run({ prompt: "File them", tools: [Ticket, Edit] }), model))
+  assert.deepStrictEqual(titles, [1, 2].map(titleOf))
 })

@@ -256,3 +256,34 @@ describe("a model that takes a ticket, and then writes", () => {
     assert.strictEqual(await takeTickets(Contract.irreversible, (round) => `T-${round}`), 1)
   })
 })
+
+describe("a request that alternates with a write", () => {
+  /** Returns how often the request has run in four rounds. Each write has a new text. */
+  const countRequests = async (resultOf: (round: number) => unknown, idOf: (round: number) => string) => {
+    let count = 0
+    const contract = Contract.request()
+    const Ask = Tool.make("ask", { contract, handler: () => Effect.sync(() => resultOf(++count)) })
+    const parameters = Schema.Struct({ id: Schema.String, text: Schema.String })
+    const Tell = Tool.make("tell", { parameters, contract, handler: () => Effect.void })
+    const tell = (round: number) => ({ call: "tell", params: { id: idOf(round), text: `Wording number ${round}` } })
+    const turns = [1, 2, 3, 4].flatMap((round) => [[{ call: "ask" }], [tell(round)]])
+    const agent = Agent.run({ prompt: "Go", tools: [Ask, Tell] })
+    await run(Effect.provide(agent, ScriptedModel.layer([...turns, "Done."])))
+    return count
+  }
+  const longText = Array.from({ length: 500 }, (_, i) => `word${i}`).join(" ")
+
+  it.each(["T-", "#10", "gid://shop/Ticket/", "AQEB+x=="])("runs again after its id %s… was used", async (prefix) => {
+    const idOf = (round: number) => `${prefix}${round}`
+    assert.strictEqual(await countRequests((round) => ({ body: longText, id: idOf(round) }), idOf), 4)
+  })
+
+  it.each([
+    ["receipt", 1],
+    ["paid", 1],
+    ["ada@example.com", 2]
+  ])("ends although each write has the word %s of its result", async (word, count) => {
+    const resultOf = (round: number) => ({ receipt: `r${round}`, status: "paid", payer: "ada@example.com" })
+    assert.strictEqual(await countRequests(resultOf, () => word), count)
+  })
+})

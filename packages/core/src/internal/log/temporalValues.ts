@@ -4,7 +4,7 @@
 import { isObject } from "effect/Predicate"
 
 interface TemporalClass {
-  readonly from: (text: string) => unknown
+  readonly from: (text: string) => { readonly with: (fields: unknown) => unknown }
 }
 
 const findTemporalClass = (name: string): TemporalClass | undefined =>
@@ -17,9 +17,19 @@ export const temporalNameOf = (u: unknown): string | undefined => {
   return isTemporal ? constructor.name : undefined
 }
 
-export const restoreTemporal = (name: string, text: string): unknown => {
+const smallUnits = ["milliseconds", "microseconds", "nanoseconds"]
+
+/** The fields of a `Duration` that its text loses, because it writes 1,500 milliseconds as 1.5 seconds. */
+export const findLostFields = (u: object): Record<string, number> | undefined => {
+  const read = (unit: string): number => Reflect.get(u, unit) ?? 0
+  const isUnbalanced = smallUnits.some((unit) => Math.abs(read(unit)) >= 1_000)
+  return isUnbalanced ? Object.fromEntries(["seconds", ...smallUnits].map((unit) => [unit, read(unit)])) : undefined
+}
+
+export const restoreTemporal = (name: string, text: string, lostFields: unknown): unknown => {
   const temporalClass = findTemporalClass(name)
   if (temporalClass === undefined)
     throw new TypeError(`the log has a Temporal.${name}, but this runtime has no global Temporal: install a polyfill`)
-  return temporalClass.from(text)
+  const value = temporalClass.from(text)
+  return lostFields === undefined ? value : value.with(lostFields)
 }

@@ -40,3 +40,16 @@ it("the value of a commit keeps it too", () => {
     types: [{ at: [], as: "Temporal", name: "PlainDate" }]
   })
 })
+
+it.effect.each([{ milliseconds: 1_500 }, { seconds: -90, nanoseconds: -2_000_000 }])("a Duration keeps %j", (fields) =>
+  Effect.gen(function* () {
+    const Measure = Tool.make("measure", {
+      contract: Contract.readOnly,
+      handler: () => Effect.succeed(Temporal.Duration.from(fields))
+    })
+    const job = Session.run(Fanout.call(Measure), { id: "job", log: Log.memory() })
+    yield* job
+    const replayed = yield* job
+    for (const [unit, amount] of Object.entries(fields)) assert.strictEqual(replayed[unit], amount)
+  })
+)

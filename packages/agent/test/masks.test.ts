@@ -19,13 +19,17 @@ const makeTools = (more: { readonly approval?: "always" } = {}) => {
     success: Schema.Struct({ key: Schema.Redacted(Schema.String) }),
     handler: () => Effect.succeed({ key: Redacted.make("real") })
   })
+  const Export = Tool.make("export", {
+    contract: Contract.readOnly,
+    handler: () => Effect.succeed(JSON.stringify({ key: Redacted.make("real") }))
+  })
   const Save = Tool.make("save", {
     parameters: Schema.Struct({ text: Schema.String }),
     contract: Contract.idempotent,
     handler: ({ text }) => Effect.sync(() => saved.push(text)),
     ...more
   })
-  return { saved, Save, tools: [Read, Account, Save] }
+  return { saved, Save, tools: [Read, Account, Export, Save] }
 }
 
 type Loop = (tools: ReadonlyArray<Tool.Any>) => Effect.Effect<unknown, unknown, any>
@@ -49,6 +53,10 @@ describe.each(Object.entries(loops))("%s", (_, loop) => {
     ["read", `KEY=${mask} PORT=81`, false],
     ["account", `The manual shows ${mask}`, true],
     ["account", "<redacted>", false],
+    ["account", "KEY=<redacted>\nPORT=81", false],
+    ["account", '{ "key": "<redacted>", "port": 81 }', false],
+    ["export", "<redacted>", false],
+    ["read", "KEY=<redacted>", true],
     ["account", "The log says <redacted> there", true],
     ["read", "<redacted>", true]
   ])("after %s, saves %j: %s", async (read, text, isSaved) => {
@@ -67,4 +75,15 @@ it("the application's own code may report a text with a mask", async () => {
   const { Save, saved } = makeTools()
   await Effect.runPromise(Fanout.call(Save, { text: `The server has refused ${mask}` }))
   assert.lengthOf(saved, 1)
+})
+
+it("a mask counts as shown if a shortened history has it only in an earlier answer", async () => {
+  const { saved, tools } = makeTools()
+  const prompt = [
+    { role: "user", content: "What is set?" },
+    { role: "assistant", content: `Only KEY=${mask}` },
+    { role: "user", content: "Add a port" }
+  ] as const
+  await play(Agent.run({ prompt, tools }), "account", `KEY=${mask} PORT=81`)
+  assert.deepStrictEqual(saved, [])
 })

@@ -6,6 +6,7 @@ import { Log, Session } from "@toolscope/core"
 import { registerMask } from "@toolscope/core/internal/shared/clients"
 import { call as planCall, contract, tool } from "@toolscope/promise"
 import * as Effect from "effect/Effect"
+import * as Redacted from "effect/Redacted"
 import { run } from "./chats.ts"
 import { type Call, call, sleep, type Spec } from "./path.ts"
 import { everywhere, hang, losing, onEffectAi, outsideChats, ownHandlers, type Rule, runs } from "./rules.ts"
@@ -119,6 +120,24 @@ export const honestWork: ReadonlyArray<Rule> = [
       assert.include(chat.read(), "only stands for a secret")
       await chat.turn(call("save", "KEY=[redacted env.EXAMPLE]"))
       assert.deepStrictEqual(did, ["KEY=[redacted env.EXAMPLE]"])
+    }
+  },
+  {
+    name: "the mask of a Redacted is not written as a value",
+    cells: {
+      ...everywhere,
+      gateway: "no result of an MCP server has a Redacted",
+      route: noHistory,
+      runCalls: noHistory,
+      ownInRunCalls: noHistory
+    },
+    check: async (path, { did, write }) => {
+      const account = write("account", { contract: contract.readOnly, execute: () => ({ key: Redacted.make("real") }) })
+      await using chat = await path.open({ tools: [account, write("save", { execute: ({ id }) => did.push(id) })] })
+      await chat.turn(call("account"))
+      await chat.turn(call("save", "<redacted>"))
+      await chat.turn(call("save", "The log says <redacted> there"))
+      assert.deepStrictEqual(did, ["The log says <redacted> there"])
     }
   },
   {

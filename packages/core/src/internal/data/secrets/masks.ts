@@ -9,12 +9,32 @@ const globals = globalThis as { [masksKey]?: Set<string> }
 /** Every copy of the package shares them. */
 export const registerMask = (mask: string): void => void (globals[masksKey] ??= new Set()).add(mask)
 
-/** Matches a `Redacted` that is a whole value. Inside a text, that word is too common to stand for a secret. */
-const redactedValue = /"<redacted(?::[^"<>]*)?>"/g
+const redacted = '<redacted(?::[^"<>]*)?>'
+
+/** Inside a sentence, that word is too common to stand for a secret. */
+const redactedValue = new RegExp(String.raw`(?<!\\)"(${redacted})"`, "g")
+
+/** A value, or one in a JSON text that a tool has returned as a string. */
+const shownRedacted = new RegExp(String.raw`(?:"|:\s*\\+")(${redacted})\\*"`, "g")
+
+/** A setting in the text of a file, such as `KEY=<redacted>` or `"key": "<redacted>"`. */
+const assignedRedacted = new RegExp(String.raw`[:=] *(?:\\*"|')?(${redacted})`, "g")
+
+const listMatches = (json: string, pattern: RegExp): ReadonlyArray<string> =>
+  Array.from(json.matchAll(pattern), ([, mask]) => mask!)
 
 /** The registered masks that a JSON text contains. */
 export const listRegisteredMasksIn = (json: string): ReadonlyArray<string> =>
   [...(globals[masksKey] ?? [])].filter((mask) => json.includes(JSON.stringify(mask).slice(1, -1)))
 
-/** The values of a JSON text that are the mask of a `Redacted`, each with its quotes. */
-export const listRedactedValuesIn = (json: string): ReadonlyArray<string> => json.match(redactedValue) ?? []
+/** The masks of a `Redacted` that are whole values of a JSON text. */
+export const listRedactedValuesIn = (json: string): ReadonlyArray<string> => listMatches(json, redactedValue)
+
+/** The masks of a `Redacted` that the JSON text of a prompt shows in place of a value. */
+export const listShownRedactedIn = (json: string): ReadonlyArray<string> => listMatches(json, shownRedacted)
+
+/** The masks of a `Redacted` that these parameters would write as a value, or as a setting inside a text. */
+export const listWrittenRedactedIn = (json: string): ReadonlyArray<string> => [
+  ...listRedactedValuesIn(json),
+  ...listMatches(json, assignedRedacted)
+]

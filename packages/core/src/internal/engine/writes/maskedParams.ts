@@ -4,30 +4,48 @@
  * | the write | is refused for |
  * | --- | --- |
  * | a call of a turn whose loop has the prompt | a mask that the model was shown |
- * | any other call that a model wrote, also in a program | any registered mask |
+ * | any other call that a model wrote, also in a program | any registered mask, and outside the gateway a value that is the mask of a `Redacted` |
  * | a call of an MCP tool by code | any registered mask |
  *
  * Other writes of code pass, because they may report an error that has a mask.
  */
+import * as Context from "effect/Context"
 import { CallError, NotReached } from "../../../CallError.ts"
 import { Refusal } from "../../data/refusal.ts"
-import { listRedactedValuesIn, listRegisteredMasksIn } from "../../data/secrets/masks.ts"
+import {
+  listRedactedValuesIn,
+  listRegisteredMasksIn,
+  listShownRedactedIn,
+  listWrittenRedactedIn
+} from "../../data/secrets/masks.ts"
 import { canonicalParamsOf } from "../../duplicates/writes.ts"
 import type { CallSpec } from "../../plan/node.ts"
-import { mcpInfoOf } from "../../tool/mcpInfo.ts"
+import { IsCalledByHost, mcpInfoOf } from "../../tool/mcpInfo.ts"
 import { underlyingToolOf } from "../../tool/roles.ts"
 import { isWrittenByModel } from "../duplicates/watching.ts"
 import type { LiveRun } from "../state/liveRun.ts"
 
-const findMask = ({ context }: LiveRun, params: string): string | undefined => {
+/** An application may have dropped the result that an earlier answer quotes. The last answer only has what the model now writes. */
+const listShownParts = (prompt: ReadonlyArray<{ readonly role: string; readonly content?: unknown }>): unknown =>
+  prompt
+    .slice(0, prompt.findLastIndex(({ role }) => role !== "assistant") + 1)
+    .map(({ content, role }) =>
+      role === "assistant" && Array.isArray(content) ? content.filter(({ type }) => type !== "tool-call") : content
+    )
+
+const findMask = (live: LiveRun, params: string): string | undefined => {
+  const { services, turn } = live.context
   const masks = listRegisteredMasksIn(params)
-  const prompt = context.turn?.response?.prompt
-  if (prompt === undefined) return masks[0]
-  const redactedValues = listRedactedValuesIn(params)
-  if (masks.length + redactedValues.length === 0) return undefined
-  const shown = JSON.stringify(prompt.filter(({ role }) => role !== "assistant"))
-  const shownMasks = listRegisteredMasksIn(shown)
-  return masks.find((mask) => shownMasks.includes(mask)) ?? redactedValues.find((value) => shown.includes(value))
+  const prompt = turn?.response?.prompt
+  if (prompt === undefined) {
+    const mayHaveReadRedacted = isWrittenByModel(live) && !Context.get(services, IsCalledByHost)
+    return masks[0] ?? (mayHaveReadRedacted ? listRedactedValuesIn(params)[0] : undefined)
+  }
+  const writtenMasks = [...masks, ...listWrittenRedactedIn(params)]
+  if (writtenMasks.length === 0) return undefined
+  const shown = JSON.stringify(listShownParts(prompt))
+  const shownMasks = [...listRegisteredMasksIn(shown), ...listShownRedactedIn(shown)]
+  return writtenMasks.find((mask) => shownMasks.includes(mask))
 }
 
 export const findMaskError = (live: LiveRun, spec: CallSpec): CallError | undefined => {

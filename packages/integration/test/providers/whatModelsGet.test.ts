@@ -97,6 +97,7 @@ describe.each(providers)("over %s", (provider) => {
     const parameters = S.Struct({
       order: S.String.check(S.isPattern(/^A-[1-9]+$/)).annotate({ description: "the order" }),
       room: S.optionalKey(S.String.check(S.isPattern(/^R-[a-z]+$/i))),
+      desk: S.String.check(S.isPattern(/^D-[0-9]+$/).and(S.isMinLength(3))),
       code: S.String.check(S.isPattern(/^C-[0-9]+$/)).pipe(S.decodeTo(S.Trim))
     })
     const { layers, requests } = endpoint(() => says("Done."))
@@ -109,7 +110,8 @@ describe.each(providers)("over %s", (provider) => {
     await run(Effect.andThen(Agent.make("clerk", { tools }).run("Go"), ownLoop), layers[provider])
     assert.lengthOf(requests, 2)
     for (const { tools } of requests)
-      for (const text of ["the order", "A-[1-9]", "R-[a-z]", "C-[0-9]"]) assert.include(JSON.stringify(tools[0]), text)
+      for (const text of ["the order", "A-[1-9]", "R-[a-z]", "C-[0-9]", "D-[0-9]"])
+        assert.include(JSON.stringify(tools[0]), text)
   })
 
   it("a refused scan fails its run, although a second message follows it", async () => {

@@ -24,7 +24,14 @@ const findHiddenPattern = ({ annotations }: Check): Pattern | undefined => {
 const fitsJsonSchema = ({ flags, source }: Pattern): boolean =>
   /^[dg]*$/.test(flags) && !/\\[pPu]\{/.test(source) && Result.isSuccess(Result.try(() => new RegExp(source, "u")))
 
+const listFilters = (check: Check): ReadonlyArray<Check> =>
+  check._tag === "FilterGroup" ? check.checks.flatMap(listFilters) : [check]
+
 const exportPattern = (check: Check): Check => {
+  if (check._tag === "FilterGroup") {
+    const checks = AST.mapOrSame(check.checks, exportPattern) as AST.Checks
+    return checks === check.checks ? check : new AST.FilterGroup(checks, check.annotations)
+  }
   const pattern = findHiddenPattern(check)
   if (pattern === undefined || !fitsJsonSchema(pattern)) return check
   return check.annotate({ toJsonSchema: () => ({ pattern: pattern.source }) })
@@ -40,6 +47,7 @@ export const withExportedPatterns = (ast: AST.AST): AST.AST => {
 /** Words for the patterns that JSON Schema cannot express, such as one with the flag `i`. */
 export const describeOtherPatterns = (ast: AST.AST): ReadonlyArray<string> =>
   (ast.checks ?? [])
+    .flatMap(listFilters)
     .flatMap((check) => findHiddenPattern(check) ?? [])
     .filter((pattern) => !fitsJsonSchema(pattern))
     .map(({ flags, source }) => `must match /${source}/${flags}`)

@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
 import { Contract, Fanout, Inbox, Log, Session, Tool } from "@toolscope/core"
 import { Context, Effect, Layer, Schema } from "effect"
-import { Toolkit } from "effect/ai"
+import { LanguageModel, Tool as AiTool, Toolkit } from "effect/ai"
 
 class Bank extends Context.Service<Bank, { readonly charges: Array<string> }>()("test/Bank") {}
 
@@ -75,3 +75,37 @@ it.live("a wrapper with the identity of its tool is told so, and does not wait f
     assert.include(error.message, "remove Contract.once from the wrapper")
   }).pipe(Effect.provideService(Bank, { charges: [] }))
 )
+
+describe("a dynamic tool, whose JSON Schema effect/ai does not check", () => {
+  const id = { type: "string", pattern: "^[1-9]\\d*$" }
+  const withOrder = (order: object) => ({ type: "object", properties: { order } })
+  const generate = (toolkit: any) => LanguageModel.generateText({ prompt: "Pay", toolkit })
+  const loops: Record<string, (toolkit: any, handlers: Layer.Layer<any>) => Effect.Effect<unknown, unknown, any>> = {
+    agent: (toolkit, handlers) => Effect.provide(ask(toolkit), handlers),
+    runCalls: (toolkit, handlers) => generate(toolkit).pipe(AiTools.runCalls(), Effect.provide(handlers)),
+    guarded: (toolkit, handlers) => Effect.provide(generate(toolkit), AiTools.guarded(toolkit)(handlers))
+  }
+  const forms: Record<string, readonly [schema: object, toOrder: (id: string) => unknown]> = {
+    "a text": [withOrder(id), (id) => id],
+    "a text under allOf": [{ type: "object", allOf: [withOrder(id)] }, (id) => id],
+    "a list": [withOrder({ type: "array", items: id }), (id) => [id]],
+    "an object": [withOrder({ type: "object", properties: { id } }), (id) => ({ id })]
+  }
+  const cases = Object.keys(loops).flatMap((loop) => Object.keys(forms).map((form) => [loop, form] as const))
+
+  it.live.each(cases)("pays one spelling through %s, as %s", ([loop, form]) =>
+    Effect.gen(function* () {
+      const [parameters, toOrder] = forms[form]!
+      const [log, charges] = [Log.memory(), [] as Array<unknown>]
+      const tool = AiTool.dynamic("pay", { parameters: { ...parameters }, success: Schema.Finite })
+      const toolkit = Toolkit.make(tool.annotate(AiTools.Contract, common.contract))
+      const handlers = toolkit.toLayer({ pay: (params) => Effect.sync(() => charges.push(params)) })
+      for (const id of ["#1042", "1042"]) {
+        const model = ScriptedModel.layer([[{ call: "pay", params: { order: toOrder(id) } }], "Done."])
+        const job = Session.run(loops[loop]!(toolkit, handlers as Layer.Layer<any>), { id: `job${id.length}`, log })
+        yield* Effect.exit(Effect.provide(job, model)) as Effect.Effect<unknown>
+      }
+      assert.deepStrictEqual(charges, [{ order: toOrder("1042") }])
+    })
+  )
+})

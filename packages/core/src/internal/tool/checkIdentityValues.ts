@@ -35,27 +35,41 @@ const fitsSchema = (value: unknown, schema: unknown, root: unknown, depth = 0): 
   if (!isRecord(schema) || depth > 8) return true
   const fitsNested = (nested: unknown): boolean => fitsSchema(value, nested, root, depth + 1)
   const alternatives = listAlternatives(schema, root).filter((nested) => !offersAlternatives(nested))
-  const { allOf } = schema
+  const { allOf, items, properties } = schema
+  const fitsPart = (part: unknown, nested: unknown): boolean =>
+    part === undefined || fitsSchema(part, nested, root, depth + 1)
   return (
     fitsKeywords(value, schema) &&
+    (!Array.isArray(value) || "prefixItems" in schema || value.every((item) => fitsPart(item, items))) &&
+    (!isRecord(value) || Object.entries(value).every(([name, part]) => fitsPart(part, Object(properties)[name]))) &&
     (!Array.isArray(allOf) || allOf.every(fitsNested)) &&
     (!offersAlternatives(schema) || alternatives.length === 0 || alternatives.some(fitsNested))
   )
+}
+
+const findProblem = (
+  identity: ReadonlyArray<string>,
+  schema: unknown,
+  root: unknown,
+  input: unknown
+): string | undefined => {
+  const forms = listAlternatives(schema, root).filter(({ properties }) => isRecord(properties))
+  for (const name of identity) {
+    const value: unknown = Object(input)[name]
+    const fields = forms.flatMap(({ properties }): unknown => Object(properties)[name] ?? [])
+    const isRequired =
+      forms.length > 0 && forms.every(({ required }) => Array.isArray(required) && required.includes(name))
+    if (value === undefined && isRequired) return `the parameter ${name} is missing`
+    if (value === undefined || fields.length === 0 || fields.some((field) => fitsSchema(value, field, root))) continue
+    return `the parameter ${name} must fit ${JSON.stringify(fields[0])}, got ${describeValueBriefly(value)}`
+  }
+  return undefined
 }
 
 /** Says which parameter of the identity breaks the schema, in words for a model. */
 export const findIdentityValueProblem = (contract: unknown, schema: unknown, input: unknown): string | undefined => {
   const { identity, once } = Object(contract) as Partial<Acting>
   if (once !== true || !Array.isArray(identity)) return undefined
-  const forms = listAlternatives(schema, schema).filter(({ properties }) => isRecord(properties))
-  for (const name of identity as ReadonlyArray<string>) {
-    const value: unknown = Object(input)[name]
-    const fields = forms.flatMap(({ properties }): unknown => Object(properties)[name] ?? [])
-    const isRequired =
-      forms.length > 0 && forms.every(({ required }) => Array.isArray(required) && required.includes(name))
-    if (value === undefined && isRequired) return `the parameter ${name} is missing`
-    if (value === undefined || fields.length === 0 || fields.some((field) => fitsSchema(value, field, schema))) continue
-    return `the parameter ${name} must fit ${JSON.stringify(fields[0])}, got ${describeValueBriefly(value)}`
-  }
-  return undefined
+  const parts: ReadonlyArray<unknown> = [schema, Object(schema).allOf].flat()
+  return parts.flatMap((part) => findProblem(identity, part, schema, input) ?? [])[0]
 }

@@ -10,6 +10,7 @@ import * as Option from "effect/Option"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { readFixtures, restore } from "../golden/storedLogs.ts"
 
 const Shipped = Signal.make("shipped", Schema.String)
 const Cancelled = Signal.make("cancelled", Schema.String)
@@ -258,6 +259,17 @@ describe("a tool", () => {
           assert.deepStrictEqual([yield* run, yield* unread, lines], [expected, left, ["a"]])
         })
       )
+
+  it.effect("continues the timeout that 0.14.0 has stored", () =>
+    Effect.gen(function* () {
+      const { lines, tool } = makeTool(() => withinADay(Shipped.await))
+      const { log, run, suspend } = makeJob(Fanout.call(tool, { file: "a" }))
+      yield* restore(log, readFixtures().find(({ file }) => file === "0.14.0/stored/handlerTimeout.json")!.sessions)
+      assert.deepInclude(yield* suspend, { wakeAt: 24 * 3_600_000 })
+      yield* TestClock.adjust("1 day")
+      assert.deepStrictEqual([yield* run, lines], ["late", []])
+    })
+  )
 
   it.effect("times out without any signal, once for each turn of a loop", () =>
     Effect.gen(function* () {

@@ -119,3 +119,22 @@ it.live("PostgreSQL applies the marks of a tick in the order of their kinds", ()
     )
   })
 )
+
+it.live("one commit raises the format of each session that needs it", () =>
+  Effect.gen(function* () {
+    const url = postgres.newDatabase()
+    const log = yield* PostgresLog.make(url)
+    const formats = { a: [6], b: [], c: [5, 6], replaced: [6] }
+    const sessions = yield* Effect.forEach(Object.keys(formats), (id) => log.open(id))
+    yield* log.open("replaced")
+    const before = postgres.query(url, "SELECT format FROM toolscope_sessions WHERE id = 'b'")
+    for (const [i, own] of Object.values(formats).entries())
+      for (const [seq, format] of own.entries()) sessions[i]!.append({ seq, time: 0, age: 0, parts: [], format })
+    yield* sessions[0]!.flush
+    const stored = postgres.query(
+      url,
+      "SELECT string_agg(CAST(format AS text), ' ' ORDER BY id) FROM toolscope_sessions"
+    )
+    assert.strictEqual(stored, `6 ${before} 6 ${before}`)
+  })
+)

@@ -101,6 +101,16 @@ describe.each(databases)("a burst on %s", (_, newLog) => {
     }).pipe(withPlaces(1, Layer.merge(live, parents)))
   })
 
+  it.live("lets a child run whose parent works in another branch until then", () => {
+    const { gate, live } = makeJobs()
+    const beat = Effect.forever(Effect.sleep("2 seconds"))
+    const parents = Parent.layer(() => Effect.raceFirst(Effect.orDie(Job.run("child", undefined)), beat))
+    return Effect.gen(function* () {
+      yield* gate.open
+      assert.strictEqual(yield* Parent.runToEnd("parent", undefined), "child")
+    }).pipe(withPlaces(1, Layer.merge(live, parents)))
+  })
+
   it.live("gives no place to a job that an operator holds", () => {
     const { gate, live } = makeJobs()
     return Effect.gen(function* () {

@@ -2,7 +2,7 @@
 import type { Part, Tick } from "../../log/encode.ts"
 import type { OpenCall } from "../../log/inbox/records.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
-import { progressIn } from "../progress.ts"
+import { hasOnlyContinuedCalls, progressIn } from "../progress.ts"
 
 /** Whether the call has ended in this part, or its handler has got further. */
 export const getsPast = (part: Part, { node, place }: OpenCall): boolean =>
@@ -20,4 +20,5 @@ export const isStillWaiting = (
   openCalls: ReadonlyArray<OpenCall>
 ): boolean =>
   progress === progressIn(ticks) ||
+  hasOnlyContinuedCalls(ticks, progress) ||
   openCalls.some((call) => !ticks.some(({ parts, seq }) => seq >= call.seq && parts.some((one) => getsPast(one, call))))

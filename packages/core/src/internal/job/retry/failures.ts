@@ -11,6 +11,7 @@ import { eventsOf } from "../../log/inbox/signs.ts"
 import { noParent } from "../../plan/node.ts"
 import type { Event, Note, Over } from "../../run/event.ts"
 import type { CallFacts } from "../../run/facts.ts"
+import { isInterruptionByJob } from "../progress.ts"
 import { History, listCallChain, type StoredCall, storedCallAt, type StoredRun } from "../read/storedCalls.ts"
 
 /** A call that has failed by itself, or the first call that a missed deadline or an `Effect.timeout` has stopped. */
@@ -102,6 +103,18 @@ export class Failures {
         })
       )
     )
+  }
+
+  /** The tick in which the job began to interrupt its own runs, if it has begun no other since. */
+  findLastInterruption(): number | undefined {
+    const places = new Set(this.runsOf().map(({ run }) => run.opening.place))
+    const lastBegunAt = this.ticks.findLastIndex(({ parts }) =>
+      parts.some(({ opened, run }) => opened && places.has(run))
+    )
+    const isInterruption = (part: Part): boolean => places.has(part.run) && isInterruptionByJob(part)
+    // the first tick is never set aside
+    return this.ticks.slice(Math.max(1, this.firstSeq, lastBegunAt)).find(({ parts }) => parts.some(isInterruption))
+      ?.seq
   }
 
   /** Whether the job has done without the call: by a policy, in a handler around it, or with a later run. */

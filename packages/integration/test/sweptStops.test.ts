@@ -120,6 +120,28 @@ describe("a sweep that refuses a request of a Program", () => {
     }).pipe(withFakeBank)
   )
 
+  it.effect.each([0, 1])("slows the answer to a client that times out, and retries %i times", (times) =>
+    Effect.gen(function* () {
+      const send = Effect.promise((signal) => fetch("http://bank.test/pay", { method: "POST", signal }))
+      const handler = () =>
+        send.pipe(Effect.timeout("10 seconds"), Effect.retry({ times }), Effect.asVoid, Effect.orDie)
+      const code = () => Fanout.call(Tool.make("pay", { contract: Contract.request(), handler }))
+      let payments = 0
+      vi.stubGlobal("fetch", () => Promise.resolve(new Response(String(++payments))))
+      const paysOnce = () => {
+        const count = payments
+        payments = 0
+        return count <= 1
+      }
+      const report = yield* Effect.match(sweep({ code, invariant: paysOnce }), {
+        onSuccess: ({ tried }) => tried.join(),
+        onFailure: ({ message }) => message
+      })
+      assert.include(report, "slow answer of HTTP request of pay #1")
+      assert.strictEqual(report.includes("Does its client retry?"), times > 0)
+    }).pipe(withFakeBank)
+  )
+
   it.effect("passes an orDie inside it", () => {
     const code: Variant["code"] = (book) => Fanout.atomic(Effect.orDie(Effect.andThen(book, pay)))
     return withFakeBank(sweep({ code, invariant }, { only }))

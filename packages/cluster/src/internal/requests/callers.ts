@@ -59,7 +59,7 @@ export class Callers {
     if (caller !== undefined) Deferred.doneUnsafe(caller.outcome, Exit.succeed({ _tag: "Answered", reply }))
   }
 
-  /** A runner that ends learns of no further reply. */
+  /** Call this only after all jobs have left. A parent would store the interruption of its wait as a defect. */
   interruptAll(): void {
     for (const { outcome } of this.waiting.values()) Deferred.doneUnsafe(outcome, Exit.interrupt())
   }
@@ -77,7 +77,6 @@ export class Callers {
       for (let round = 1; ; round++) {
         if (this.waiting.size === 0) this.hasCallers.closeUnsafe()
         yield* Effect.andThen(this.hasCallers.await, Effect.sleep(pollMillis))
-        if (yield* sharding.isShutdown) this.interruptAll()
         const looksForLost = round % roundsPerLease === 0
         const callers = [...this.waiting.values()].filter(
           ({ isStored, message }) =>

@@ -66,7 +66,9 @@ describe("a sweep with signals", () => {
   it.effect("sends each early, late, twice and never, and crashes a Program at every write", () =>
     Effect.map(
       Sweep.everyFault({ setup, start: startOrder(payOnShipping), signals: [shipped], invariant: paysOnce }, quietly),
-      ({ summary }) => assert.match(summary, /disturbed signals 4.*crashes/)
+      ({ summary }) => {
+        for (const group of [/disturbed signals 4\b/, /crashes \d+/]) assert.match(summary, group)
+      }
     )
   )
 

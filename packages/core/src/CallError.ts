@@ -449,7 +449,7 @@ export const isHeldBack = (error: unknown): boolean =>
 /**
  * How many milliseconds an error asks to wait before the next attempt, or 0. Reads `retryAfterMillis`, or a duration
  * `retryAfter`, of the error, of its `reason`, or of what a promise was rejected with. Otherwise reads the header
- * `Retry-After` in a client's error or its causes.
+ * `Retry-After` in a client's error or its causes, and then a plain `retryAfter`, which has seconds as that header does.
  *
  * @example
  * ```ts

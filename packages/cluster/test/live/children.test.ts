@@ -1,6 +1,6 @@
 /** A job waits with the Programs that it runs, and stops those that it gives up. */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Inbox, Session, Signal, Tool } from "@toolscope/core"
+import { Contract, Fanout, Inbox, Plan, Session, Signal, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -60,6 +60,27 @@ describe.concurrent("a parent", () => {
     return Effect.gen(function* () {
       assert.deepStrictEqual([yield* Order.run("a", "pay"), yield* Order.run("b", "decline")], ["receipt", "declined"])
       assert.strictEqual(state.executions, 2)
+    }).pipe(onRunner(live))
+  })
+
+  for (const method of ["run", "start"] as const)
+    it.live(`cannot ${method} a job in an atomic scope, which could not undo it`, () => {
+      const { charges, live } = makeShop((input, id) =>
+        Fanout.atomic(Effect.as(Card[method](`${id}/card`, input), "paid")).pipe(Effect.orDie)
+      )
+      return Effect.gen(function* () {
+        assert.match(String(yield* Effect.exit(Order.run("order", "pay"))), /"Card" cannot be undone/)
+        assert.deepStrictEqual([charges, yield* Card.status("order/card")], [[], undefined])
+      }).pipe(onRunner(live))
+    })
+
+  it.live("waits in an atomic scope for a child whose call has a contract", () => {
+    const { live } = makeShop((input, id) =>
+      Fanout.atomic(Fanout.run(Plan.effect(pay(input, id), Contract.readOnly))).pipe(Effect.orDie)
+    )
+    return Effect.gen(function* () {
+      yield* Effect.andThen(awaitLink, approve("order/card"))
+      assert.strictEqual(yield* Order.runToEnd("order", "ask"), "receipt")
     }).pipe(onRunner(live))
   })
 

@@ -2,7 +2,7 @@
  * Calls that failed together do not retry at the same moment.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
+import { CallError, Contract, Fanout, Plan, Tool } from "@toolscope/core"
 import * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -94,5 +94,19 @@ describe("an error that says how long to wait", () => {
       assert.deepStrictEqual(yield* attemptsAt(61_000, "1 second"), [0])
       assert.deepStrictEqual(yield* attemptsAt(61_000, "2 minutes"), [0, 120_000])
     })
+  )
+})
+
+it("a plain retryAfter has seconds, and a header wins against it", () => {
+  const errors = [
+    { retryAfter: 2 },
+    { retryAfter: "2" },
+    new Error("busy", { cause: { retryAfter: 2 } }),
+    { retryAfter: 2_000, headers: { "retry-after": "2" } },
+    { retryAfter: null }
+  ]
+  assert.deepStrictEqual(
+    errors.map((error) => CallError.retryAfterMillis(error)),
+    [2_000, 2_000, 2_000, 2_000, 0]
   )
 })

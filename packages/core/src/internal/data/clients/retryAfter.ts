@@ -51,10 +51,19 @@ const findPauseField = (error: unknown, depth: number): number => {
   return findPauseField(reason ?? ("error" in error ? error.error : undefined), depth + 1)
 }
 
+/** An error may have copied the header's value into its field `retryAfter`. */
+const findCopiedHeader = (error: unknown, now: number): number =>
+  Math.max(
+    0,
+    ...listCauses(error).map((cause) =>
+      isObject(cause) ? (readRetryAfter({ "retry-after": cause["retryAfter"] }, now) ?? 0) : 0
+    )
+  )
+
 /** The pause in a field of the error, or else in a `Retry-After`, or 0. */
 export const findRequestedPause = (error: unknown, now: number): number => {
   try {
-    return findPauseField(error, 0) || findRetryAfter(error, now)
+    return findPauseField(error, 0) || findRetryAfter(error, now) || findCopiedHeader(error, now)
   } catch {
     // an application's error may have a getter that throws
     return 0

@@ -2,6 +2,7 @@
 import { PgClient } from "@effect/sql-pg"
 import { SqliteClient } from "@effect/sql-sqlite-node"
 import { assert, it } from "@effect/vitest"
+import { Session } from "@toolscope/core"
 import { Cause, Effect, Fiber, Latch, Layer, Logger, Redacted, Schema } from "effect"
 import { SqlClient } from "effect/sql"
 import { afterAll } from "vitest"
@@ -85,4 +86,53 @@ it.live.each([
     yield* awaitShipment("order-2")
     assert.deepStrictEqual([shipped, yield* Ship.status("order-1")], [[2], undefined])
   }).pipe(withShop(runner(), database(), shipped))
+})
+
+it.live("a commit gives its job a status, its first input and its turn, even while no worker is up", () => {
+  const [url, sold] = [postgres.newDatabase(), [] as Array<number>]
+  const Sale = Program.make("Sale", { input: Schema.Int, key: () => "chair" })
+  const worker = Layer.provide(
+    Sale.layer((number) =>
+      Effect.orDie(
+        Session.step(
+          "sell",
+          Effect.sync(() => void sold.push(number)),
+          { success: Schema.Void }
+        )
+      )
+    ),
+    Runner.postgres(url)
+  )
+  return Effect.gen(function* () {
+    const sql = yield* SqlClient.SqlClient
+    for (const number of [1, 2, 3, 4, 5, 6]) yield* sql.withTransaction(Sale.start(`sale-${number}`, number))
+    yield* Sale.start("sale-7", 7)
+    assert.deepStrictEqual(yield* Sale.status("sale-1"), { _tag: "Queued", input: 1 })
+    for (const again of [Sale.start("sale-2", 20), sql.withTransaction(Sale.start("sale-2", 20))])
+      assert.include((yield* Effect.flip(again)).message, "it began with another input")
+    assert.isTrue(yield* Sale.stop("sale-3"))
+
+    // PostgreSQL answers the commit of a transaction with a failed statement by a rollback
+    const failedStatement = Effect.ignore(sql`SELECT 1 / 0`)
+    yield* Effect.ignore(sql.withTransaction(Effect.andThen(Sale.start("sale-8", 8), failedStatement)))
+    yield* sql.withTransaction(Effect.ignore(sql.withTransaction(Effect.flip(Sale.start("sale-9", 9)))))
+    assert.lengthOf((yield* Sale.list()).items, 7)
+
+    yield* Effect.provide(Sale.runToEnd("sale-7", 7), worker, { local: true })
+    assert.deepStrictEqual(sold, [1, 2, 4, 5, 6, 7])
+  }).pipe(Effect.provide([Runner.postgres(url, { clientOnly: true }), onPostgres(url)]))
+})
+
+it.live("says why a transaction cannot store the request", () => {
+  const url = postgres.newDatabase()
+  return Effect.gen(function* () {
+    const sql = yield* SqlClient.SqlClient
+    for (const [statement, why] of [
+      ["SET TRANSACTION READ ONLY", "read-only transaction"],
+      ["SELECT 1 / 0", "transaction is aborted"]
+    ] as const) {
+      const start = Effect.andThen(Effect.ignore(sql.unsafe(statement)), Ship.start("order-1", 1))
+      assert.include((yield* Effect.flip(sql.withTransaction(start))).message, why)
+    }
+  }).pipe(withShop(Runner.postgres(url), onPostgres(url), []))
 })

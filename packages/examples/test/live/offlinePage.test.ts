@@ -63,9 +63,9 @@ describe.each(viewports)("at a width of $width", { timeout: 120_000 }, (viewport
     await a.say("Hello")
     await b.shows("main > p", ["Hello", script])
     await b.shows("button", ["Send", "Regenerate"])
-    const [hello] = (await b.page.evaluate(
+    const [hello] = await b.page.evaluate<Array<object>>(
       "fetch('/api/chat/club/messages').then((response) => response.json())"
-    )) as Array<object>
+    )
     // a hidden tab does not look for news
     await b.page.evaluate("Object.defineProperty(document, 'hidden', { value: true })")
     await b.page.waitForTimeout(500)

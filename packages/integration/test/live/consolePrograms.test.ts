@@ -38,7 +38,7 @@ const startShop = async (statuses: Record<number, Array<number>>) => {
   })
   const checkout = Effect.fn(function* (input: typeof Input.Type, id: string) {
     if (id === "parent") return yield* Effect.orDie(Checkout.run("ships", { ...input, order: 99 }))
-    if (id === "ships") return void (yield* Shipped.await)
+    if (id === "ships") return yield* Effect.asVoid(Shipped.await)
     if (id === "gives-up") return yield* Effect.fail("sold out")
     const options = id.startsWith("asks") ? ({ approval: "always" } as const) : {}
     yield* Effect.mapError(Fanout.call(Pay, { order: input.order, quantity: 1 }, options), () => "not paid")

@@ -45,7 +45,7 @@ export const useCatchUp = (
       for (let triedAt = 0; isMounted; await pause(lookMillis)) {
         const isDue = outbox.state.accepted.length > 0 || (!document.hidden && Date.now() >= triedAt + pollMillis)
         if (!isDue || !isIdle()) continue
-        await catchUp(triedAt === 0).catch((error: Error) => (setFailure(error), pause(1000)))
+        await catchUp(triedAt === 0).catch((error: unknown) => (setFailure(error as Error), pause(1000)))
         triedAt = Date.now()
       }
     }

@@ -121,7 +121,7 @@ export class Outbox {
   private async sendAll(): Promise<void> {
     if (this.isSending) return
     this.isSending = true
-    for (let input: Input | undefined; (input = this.state.unsent[0]) !== undefined;)
+    for (let input: Input | undefined; (input = this.state.unsent.at(0)) !== undefined;)
       await this.send(input).catch(() => {
         this.update({ isOffline: true })
         this.releaseWaiting()

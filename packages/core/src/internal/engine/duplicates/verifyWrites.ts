@@ -17,7 +17,7 @@ import {
   type VerificationReads,
   maxReadDelayMillis
 } from "../../duplicates/verificationReads.ts"
-import type { Match } from "../../duplicates/matches.ts"
+import type { Match } from "../../duplicates/situation.ts"
 import { landsWithinMillisOf } from "../../duplicates/writes.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { entryIdOfDoubt } from "../../run/looseEnds.ts"

@@ -32,7 +32,9 @@ const execute = (file: string, sql: string): void => {
 
 const countRecords = (file: string): unknown => {
   using database = new DatabaseSync(file)
-  return database.prepare("SELECT COUNT(*) AS n FROM toolscope_mail WHERE body IS NOT NULL").get()?.["n"]
+  return database
+    .prepare("SELECT COUNT(*) AS n FROM toolscope_mail WHERE body IS NOT NULL AND session LIKE 'order%'")
+    .get()?.["n"]
 }
 
 const restore = (file: string, golden: string): void =>

@@ -57,6 +57,8 @@ describe.concurrent("a runner", () => {
             const runner = { quickPausesMillis: [], repeatsUndos: false, tryForMillis: 0, describeFailure: String }
             yield* Session.run(code, { id: "job", log, drain: 0, onInterrupt: "handOver" }).pipe(
               Effect.provideService(Keeper, { session: "job", name: keeperOf("Job"), runner }),
+              // the job is suspended until the time that the service has named
+              Effect.retry({ while: (error) => error._tag === "Suspended", schedule: Schedule.spaced("1 second") }),
               Effect.raceFirst(reachedLastCall.await)
             )
           }).pipe(Effect.scoped)

@@ -1,0 +1,16 @@
+import { assert, it } from "@effect/vitest"
+import { Log } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import { readFileSync } from "node:fs"
+import { maskInput } from "../src/internal/shownInput.ts"
+
+it.effect("the secret fields that 0.14.0 has stored stay masked, and the others show", () =>
+  Effect.gen(function* () {
+    const { mail, mailbox } = JSON.parse(readFileSync(new URL("golden/0.14.0/secrets.json", import.meta.url), "utf8"))
+    const log = Log.memory()
+    const show = () => maskInput(log, "Checkout", { order: 7, card: "4242" })
+    assert.strictEqual(yield* show(), "<redacted>")
+    yield* log.post(mailbox, mail)
+    assert.deepStrictEqual(yield* show(), { order: 7, card: "<redacted>" })
+  })
+)

@@ -1,7 +1,7 @@
 /** `key` and `concurrency` on one runner. `linesOnPostgres.test.ts` has two. */
 import { assert, it } from "@effect/vitest"
 import { Inbox, Session } from "@toolscope/core"
-import { Effect, Schema } from "effect"
+import { Effect, Latch, Schema } from "effect"
 import { readFileSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { Program, Runner } from "../../src/index.ts"
@@ -128,3 +128,19 @@ it.live("the queued jobs of a golden log continue in their order", () =>
     assert.deepStrictEqual(sold, ["asks", "z", "y", "last"])
   })
 )
+
+it.live("a job that is stopped in its line runs none of its code, even if that has no step", () => {
+  const Count = Program.make("Count", { input: Schema.Int, key: () => "one line" })
+  const begun: Array<number> = []
+  const mayEnd = Latch.makeUnsafe()
+  const live = Count.layer((number) =>
+    Effect.suspend(() => (begun.push(number), number === 1 ? mayEnd.await : Effect.void))
+  )
+  return Effect.gen(function* () {
+    for (const number of [1, 2, 3]) yield* Count.start(`count ${number}`, number)
+    assert.isTrue(yield* Count.stop("count 2"))
+    const { reason } = yield* Effect.flip(Count.run("count 2", 2))
+    yield* Effect.andThen(mayEnd.open, Count.run("count 3", 3))
+    assert.deepStrictEqual([begun, reason._tag, (yield* Count.status("count 2"))?._tag], [[1, 3], "Stopped", "Failed"])
+  }).pipe(onRunner(live))
+})

@@ -59,6 +59,8 @@ export const findFirstTime = (cron: Cron.Cron, alarm: number, now: number): numb
 }
 
 const parseCron = (expression: string, timeZone: string): Result.Result<Cron.Cron, string> => {
+  if (typeof expression !== "string")
+    return Result.fail(`the expression must be a string, but is ${String(expression)}`)
   if (Option.isNone(DateTime.zoneFromString(timeZone))) return Result.fail(`the time zone "${timeZone}" is unknown`)
   const refuse = (why: string) => `the expression "${expression}" is invalid: ${why}`
   return Result.flatMap(
@@ -82,6 +84,8 @@ export const layerSchedule = <I>(
       const runner = yield* Runner
       const { cluster } = runner
       const cron = yield* Effect.catch(Effect.fromResult(parseCron(expression, timeZone)), refuse)
+      if (input !== undefined && typeof input !== "function")
+        return yield* refuse("input must be a function from the time to the job's input")
       const entity = Entity.make(`ClusterCron/toolscope/${name}`, [])
       yield* Effect.catch(checkIds(runner, entity.type, idOf(name, 0)), ({ message }) => refuse(message))
       if (Context.get(cluster, IsClientOnly)) return yield* refuse("a runner with clientOnly keeps no schedule")

@@ -53,6 +53,8 @@ it.live("stops the layer for an invalid expression, zone or name, and says why",
       [Nightly.schedule("61 3 * * *"), 'the expression "61 3 * * *" is invalid: '],
       [Nightly.schedule("0 3 30 2 *"), "no date fits it"],
       [Nightly.schedule("0 3 * * *", { timeZone: "Europe/Olso" }), 'the time zone "Europe/Olso" is unknown'],
+      [Nightly.schedule(undefined as never), "the expression must be a string, but is undefined"],
+      [Tick.schedule("0 3 * * *", { input: 7 as never }), "input must be a function from the time"],
       [Layer.merge(Nightly.schedule("0 3 * * *"), Nightly.schedule("0 4 * * *")), "another schedule has this name"]
     ] as const) {
       const exit = yield* Effect.exit(Effect.void.pipe(onRunner(layer)))

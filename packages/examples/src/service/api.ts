@@ -20,6 +20,9 @@ export class Authentication extends HttpApiMiddleware.Service<Authentication, { 
 
 const id = Schema.String.check(Schema.isPattern(/^[\w-]{1,64}$/))
 
+/** PostgreSQL keeps neither a NUL nor half a character, so a request with one would be repeated in vain. */
+const Text = Schema.String.check(Schema.isPattern(/^[^\0\p{Surrogate}]+$/u))
+
 const State = Schema.Literals(["working", "inReview", "withOperator", "stopped", "answered"])
 export const TicketView = Schema.Struct({ id, state: State, reply: Schema.optionalKey(Schema.String) })
 const { Conflict, Forbidden, NotFound, ServiceUnavailable } = HttpApiError
@@ -30,7 +33,7 @@ const after = Schema.optionalKey(Schema.FiniteFromString.check(Schema.isInt(), S
 /** The client chooses the id, and repeats its request after a 503 or a lost connection. Another text under that id gets 409. */
 const submit = HttpApiEndpoint.put("submit", "/tickets/:id", {
   params: { id },
-  payload: Schema.Struct({ text: Schema.NonEmptyString }),
+  payload: Schema.Struct({ text: Text }),
   success: HttpApiSchema.Accepted,
   error: [Conflict, ServiceUnavailable]
 })
@@ -61,7 +64,7 @@ const follow = HttpApiEndpoint.get("follow", "/tickets/:id/events", {
 
 /** A reviewer decides about a question that `toolscope inbox` lists, and may change its `params`. The ticket continues by itself. */
 const review = HttpApiEndpoint.post("review", "/reviews/:customer/:id", {
-  params: { customer: Schema.String, id },
+  params: { customer: Text, id },
   payload: Schema.Struct({
     question: Schema.String,
     approved: Schema.Boolean,
@@ -72,7 +75,7 @@ const review = HttpApiEndpoint.post("review", "/reviews/:customer/:id", {
 
 /** The webhook of the service that collects ratings. It may send an `event` twice, or too late. */
 const rate = HttpApiEndpoint.post("rate", "/ratings/:customer/:id", {
-  params: { customer: Schema.String, id },
+  params: { customer: Text, id },
   payload: Schema.Struct({ event: id, stars: Schema.Literals([1, 2, 3, 4, 5]) }),
   error: [Forbidden, ServiceUnavailable]
 })

@@ -59,15 +59,15 @@ const submit = Effect.fn(
   function* (ticket: string, text: string) {
     const [sql, { id: customer }, now] = [yield* SqlClient, yield* CurrentUser, yield* Clock.currentTimeMillis]
     const id = jobId(customer, ticket)
-    const start = Effect.orDie(Ticket.start(id, { customer, text }))
     yield* sql`INSERT INTO tickets VALUES (${id}, ${customer}, ${text}, ${now}) ON CONFLICT DO NOTHING`
     if ((yield* sql`SELECT id FROM tickets WHERE id = ${id} AND text = ${text}`).length === 0)
       return yield* new Conflict()
-    // On PostgreSQL, the job commits with the row. On SQLite, a crash between them leaves the job to the client's next try.
-    return yield* sql.onDialectOrElse({ pg: () => start, orElse: () => sql.afterCommit(start) })
+    return yield* Ticket.start(id, { customer, text })
   },
-  (effect) => SqlClient.use((sql) => sql.withTransaction(effect)),
-  Effect.catchTag("SqlError", failAsUnavailable)
+  // On PostgreSQL, the job commits with the row. On SQLite, a failure between them leaves the job to the client's next try.
+  (effect) =>
+    SqlClient.use((sql) => sql.onDialectOrElse({ pg: () => sql.withTransaction(effect), orElse: () => effect })),
+  Effect.catchTag(["ProgramError", "SqlError"], failAsUnavailable)
 )
 
 const list = Effect.fn(

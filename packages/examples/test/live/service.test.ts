@@ -221,6 +221,7 @@ it.live("two desks on PostgreSQL run a customer's tickets in turn, stream their 
     yield* sql`INSERT INTO reviewers VALUES ('reviewer')`
     yield* sql`INSERT INTO orders VALUES (17, 'ada', 400, 0)`
 
+    for (const text of ["a NUL: \0", "half an emoji: \ud83d"]) assert.strictEqual(yield* first.put("a", text), 400)
     yield* first.put("a")
     const follow = (headers?: object) => second.send("GET", "/tickets/t1/events", "a", undefined, headers)
     const following = yield* Effect.forkChild(follow())

@@ -144,3 +144,15 @@ it.live("a job that is stopped in its line runs none of its code, even if that h
     assert.deepStrictEqual([begun, reason._tag, (yield* Count.status("count 2"))?._tag], [[1, 3], "Stopped", "Failed"])
   }).pipe(onRunner(live))
 })
+
+it.live("a job that is deleted just before its turn alerts nobody", () => {
+  const sales = makeSales(byArticle)
+  const { Sale, sold } = sales
+  return Effect.gen(function* () {
+    yield* startAll(sales, ["asks", "deleted", "next"])
+    yield* awaitStatus(Sale, "asks", "AwaitsAnswer")
+    yield* (yield* log).remove("deleted")
+    yield* Effect.andThen(Sale.stop("asks"), awaitStatus(Sale, "next", "Succeeded"))
+    assert.deepStrictEqual([sold, (yield* Inbox.list(yield* log)).items], [["next"], []])
+  }).pipe(onRunner(sales.live))
+})

@@ -92,6 +92,7 @@ describe.each(viewports)("at a width of $width", { timeout: 120_000 }, (viewport
     await button("Stop").click()
     await shows("[role=status]", ["Reconnecting… Your Stop is not sent yet."])
     await look("unsent-stop")
+    expect(await button("Approve").isDisabled()).toBe(true)
     proxy.isDown = false
     await shows(states, ["done", "done", "withdrawn"])
     await shows("button", ["Send", "Regenerate"])
@@ -99,6 +100,41 @@ describe.each(viewports)("at a width of $width", { timeout: 120_000 }, (viewport
     await page.waitForTimeout(500)
     await shows(states, ["done", "done", "withdrawn"])
     expect(bank.paid).toEqual([])
+  })
+
+  it("a Stop takes back an unsent approval after a visit to another chat", async () => {
+    const { bank, button, page, proxy, shows } = await openWithApproval()
+    proxy.isDown = true
+    await button("Approve").click()
+    await shows(states, ["done", "done", "not sent"])
+    for (const chat of ["other", "club"]) {
+      await page.evaluate(`location.hash = "${chat}"`)
+      await page.waitForTimeout(300)
+      await shows("[role=status]", ["Reconnecting…"])
+    }
+    await button("Stop").click()
+    // the approval, if anything still sends it, arrives first
+    await page.route("**/stop", (route) => page.waitForTimeout(2_000).then(() => route.continue()))
+    proxy.isDown = false
+    await shows(states, ["done", "done", "withdrawn"])
+    expect(bank.paid).toEqual([])
+  })
+
+  it("regenerates nothing if another tab has paid while the warning was open", async () => {
+    const { a, b, bank } = await openTwo()
+    await a.say("Pay the hall")
+    await b.shows("button", ["Approve", "Deny", "Send", "Regenerate"])
+    const warning = b.page.waitForEvent("dialog")
+    const pressed = b.button("Regenerate").click()
+    await warning
+    await a.button("Approve").click()
+    await a.page.getByText("The hall is paid.").waitFor()
+    await (await warning).accept()
+    await pressed
+    await b.shows("[role=status]", ["The chat has gone on, so nothing was regenerated."])
+    await a.page.reload()
+    for (const tab of [a, b]) await tab.page.getByText("receipt 1").waitFor()
+    expect(bank.paid).toEqual([120])
   })
 
   it("keeps messages and a later approval across a reload, and shows the answers in order", async () => {

@@ -33,6 +33,8 @@ const labels = {
 interface Props {
   readonly part: ToolUIPart | DynamicToolUIPart
   readonly isUnsent: boolean
+  /** The Stop will withdraw the approval. */
+  readonly isStopUnsent: boolean
   readonly reply: (approval: { readonly id: string; readonly approved: boolean }) => void
   readonly skip: (call: string) => void
 }
@@ -71,7 +73,7 @@ const labelOf = (part: Props["part"], isUnsent: boolean): string => {
   return toolMetadata?.["withdrawn"] === true ? "withdrawn" : String(toolMetadata?.["outcome"]).toLowerCase()
 }
 
-export const Call = ({ isUnsent, part, reply, skip }: Props) => (
+export const Call = ({ isStopUnsent, isUnsent, part, reply, skip }: Props) => (
   <section className={`call ${isRepeat(part) ? "repeat" : part.state}`}>
     <header>
       <b>{getToolName(part)}</b>
@@ -93,7 +95,9 @@ export const Call = ({ isUnsent, part, reply, skip }: Props) => (
     {part.state === "approval-requested" && (
       <footer>
         <p>{part.approval.requestReason}</p>
-        <button onClick={() => reply({ id: part.approval.id, approved: true })}>Approve</button>
+        <button disabled={isStopUnsent} onClick={() => reply({ id: part.approval.id, approved: true })}>
+          Approve
+        </button>
         <button onClick={() => reply({ id: part.approval.id, approved: false })}>Deny</button>
       </footer>
     )}

@@ -50,7 +50,7 @@ const confirmRegeneration = (lastMessage: UIMessage | undefined): boolean => {
 }
 
 const Chat = ({ id, messages: history }: Stored) => {
-  const [outbox] = useState(() => new Outbox(id))
+  const outbox = Outbox.of(id)
   const {
     accepted,
     isOffline: cannotSend,
@@ -81,12 +81,14 @@ const Chat = ({ id, messages: history }: Stored) => {
     const part = refused?.input.message?.parts[0]
     if (part?.type === "text") setText((typed) => `${part.text} ${typed}`.trim())
   }, [refused])
-  // another tab may have gone on, so decide by the server's history
+  // another tab may have gone on, even while the warning is open, so decide by the server's history
   const regenerate = async () => {
     const stored = await loadHistory(id)
     chat.setMessages(stored)
-    if (stored.at(-1)?.id !== messages.at(-1)?.id) setNotice("The chat has gone on, so nothing was regenerated.")
-    else if (confirmRegeneration(stored.at(-1))) await chat.regenerate()
+    const isCurrent = stored.at(-1)?.id === messages.at(-1)?.id
+    if (isCurrent && !confirmRegeneration(stored.at(-1))) return
+    if (isCurrent && JSON.stringify(await loadHistory(id)) === JSON.stringify(stored)) await chat.regenerate()
+    else setNotice("The chat has gone on, so nothing was regenerated.")
   }
 
   return (
@@ -104,6 +106,7 @@ const Chat = ({ id, messages: history }: Stored) => {
                     isUnsent={unsent.some(
                       ({ approval }) => approval !== undefined && approval.id === part.approval?.id
                     )}
+                    isStopUnsent={isStopUnsent}
                     reply={(approval) => outbox.answer(message, approval)}
                     skip={(call) => outbox.skip(call)}
                   />

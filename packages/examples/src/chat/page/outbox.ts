@@ -41,6 +41,14 @@ export const withInputs = (
   }, messages)
 
 export class Outbox {
+  private static readonly ofChats = new Map<string, Outbox>()
+
+  /** An outbox outlives its component. A second one for the same chat would send an approval that a Stop has taken back. */
+  static of(chat: string): Outbox {
+    if (!Outbox.ofChats.has(chat)) Outbox.ofChats.set(chat, new Outbox(chat))
+    return Outbox.ofChats.get(chat)!
+  }
+
   state: State
   private readonly chat: string
   private readonly listeners = new Set<() => void>()
@@ -48,7 +56,7 @@ export class Outbox {
   private readonly waiting = new Map<Input, PromiseWithResolvers<Response>>()
   private isSending = false
 
-  constructor(chat: string) {
+  private constructor(chat: string) {
     this.chat = chat
     const unsent = JSON.parse(sessionStorage.getItem(`outbox ${chat}`) ?? "[]") as Array<Input>
     this.state = { unsent, accepted: [], isOffline: false }

@@ -175,6 +175,7 @@ it.live("a reviewer approves after a restart, and an operator settles a mail who
     const entry = yield* second.findPrinted(/job ada:t1 needs a person: toolscope inbox show (\w+)/)
     yield* second.awaitState("a", "withOperator")
     assert.strictEqual(yield* review("r"), 409)
+    assert.strictEqual((yield* Inbox.get(log, entry)).error, "mail: MailError (status 504)")
     yield* Inbox.close(log, entry, "happened")
     yield* second.awaitReply("a")
     const mails = services.asked.filter((request) => request.startsWith("mail"))

@@ -38,6 +38,7 @@ const startShop = async (statuses: Record<number, Array<number>>) => {
   })
   const checkout = Effect.fn(function* (input: typeof Input.Type, id: string) {
     if (id === "parent") return yield* Effect.orDie(Checkout.run("ships", { ...input, order: 99 }))
+    if (id === "hasty") return yield* Effect.ignore(Checkout.run("gives-up", { ...input, order: 98 }))
     if (id === "ships") return yield* Effect.asVoid(Shipped.await)
     if (id === "gives-up") return yield* Effect.fail("sold out")
     const options = id.startsWith("asks") ? ({ approval: "always" } as const) : {}
@@ -59,7 +60,7 @@ const startShop = async (statuses: Record<number, Array<number>>) => {
     run(Checkout.start(id, { order, user: "Bea", card: Redacted.make("card-of-bea") }))
   const entryOf = async (session: string) =>
     (await vi.waitUntil(async () => (await run(Inbox.list(log, { session }))).items[0], 30_000)).id
-  return { entryOf, file, paid, site, start, stopRunner }
+  return { entryOf, file, paid, run, site, start, stopRunner }
 }
 
 describe.each([1280, 390])("at a width of %i", { timeout: 120_000 }, (width) => {
@@ -145,6 +146,39 @@ describe.each([1280, 390])("at a width of %i", { timeout: 120_000 }, (width) => 
     await sees(page, /pay was tried again, after .*403/)
     await look(page, "retried")
     expect(await page.locator(".took").innerText()).toMatch(/^\d+ ms$/)
+  })
+
+  it("masks a field of the input that only a newer caller knows", async () => {
+    const { run, site } = await startShop({})
+    const input = Schema.Struct({ ...Input.fields, spareCard: Input.fields.card })
+    const Newer = Program.make("Checkout", { input, failure: Schema.String, key: ({ order }) => order })
+    const card = Redacted.make("card-of-bea")
+    await run(Newer.start("newer", { order: 1, user: "Bea", card, spareCard: card }))
+    const page = await open(`${site}#session=newer`)
+    await sees(page, "spareCard")
+    await sees(page, /^Bea$/)
+    await look(page, "newer")
+  })
+
+  it("finds a queued job, says who has stopped it, and shows how a quick child has ended", async () => {
+    const { entryOf, site, start } = await startShop({ 7: [504] })
+    await start("lost", 7)
+    await entryOf("lost")
+    await start("ahead", 7)
+    await Promise.all([start("queued", 7), start("hasty", 8)])
+    const page = await open(`${site}#view=sessions&id=queued`)
+    await page.getByRole("link", { name: "queued" }).click()
+    await page.getByText("Stop this job").click()
+    await press(page, "Stop it for good")
+    await sees(page, /by Ada, at .* GMT\+9/)
+    await page.goto(`${site}#session=lost`)
+    await sees(page, "Last failed call")
+    expect(await page.content()).not.toContain("pay: pay:")
+    await page.goto(`${site}#session=hasty`)
+    await page.locator("dd", { hasText: /gives-up\s*Failed/ }).waitFor()
+    await look(page, "quick-child")
+    await page.getByRole("link", { name: "gives-up", exact: true }).click()
+    await page.locator("h1", { hasText: /gives-up.*Failed/ }).waitFor()
   })
 
   it("warns before the approval of a repeat, and of no other call", async () => {

@@ -4,10 +4,19 @@
 import type { ProgramJob } from "@toolscope/cluster/internal/shared/programJob"
 import { type Log, Session } from "@toolscope/core"
 import { checkRetry, stopAsOperator } from "@toolscope/core/internal/shared/inbox"
-import { callsIn, type Content, markup, plain, rowsOf, timeOf, valueOf } from "@toolscope/trace/internal/shared/story"
+import {
+  callsIn,
+  type Content,
+  markup,
+  pill,
+  plain,
+  rowsOf,
+  timeOf,
+  valueOf
+} from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import { isOverdue } from "../sessions/advice.ts"
-import { type JobWait, waitStatuses } from "../sessions/jobWaits.ts"
+import { type JobState, type JobWait, waitStatuses } from "../sessions/jobWaits.ts"
 import type { Told } from "../sessions/stories.ts"
 import { linkTo, orProblem, Problem, type Visit } from "./parts.ts"
 
@@ -38,7 +47,31 @@ export const programRowsOf = (program: ProgramJob | undefined): ReadonlyArray<re
 
 const maxFailures = 5
 
-export const jobFactsOf = ({ job, program, state, story }: Told): Content => {
+export const stopRowOf = (stop: JobState["stop"]): readonly [string, Content] => [
+  "Stopped",
+  stop && [`by ${stop.by ?? "the application"}, at `, timeOf(stop.at)]
+]
+
+const maxChildren = 10
+
+/** The step that runs a child succeeds however the child ends, so show the status of the child itself. */
+export const childrenOf = (stories: Visit["stories"], { story }: Told): Effect.Effect<Content, Log.LogError> => {
+  const ids = [
+    ...new Set(callsIn(story.steps).flatMap(({ tool }) => /^toolscope\/(?:run|start) (.+)/s.exec(tool)?.[1] ?? []))
+  ]
+  const rows = Effect.forEach(ids.slice(0, maxChildren), (id) =>
+    Effect.map(stories.find(id), (child) => markup`<div>${linksTo([id])} ${child && pill(child.status)}</div>`)
+  )
+  return Effect.map(rows, (shown) => [
+    ...shown,
+    ...(ids.length > maxChildren ? [`and ${ids.length - maxChildren} more`] : [])
+  ])
+}
+
+/** The error of a held call names its tool already. */
+const withTool = (tool: string, error: string): string => (error.startsWith(`${tool}: `) ? error : `${tool}: ${error}`)
+
+export const jobFactsOf = ({ job, program, state, story }: Told, children: Content): Content => {
   if (job === undefined) return false
   const { earlierFailures, stop, wait } = job
   const hasFailed = state === "failed" || wait?.for === "operator"
@@ -50,8 +83,12 @@ export const jobFactsOf = ({ job, program, state, story }: Told): Content => {
     wait && waitOf(wait, job.isServed),
     rowsOf([
       ...programRowsOf(program),
-      ["Stopped", stop && [`by ${stop.by ?? "the application"}, at `, timeOf(stop.at)]],
-      ["Last failed call", failed && markup`<span class="text">${failed.tool}: ${plain(failed.error!, 500)}</span>`],
+      ["Children", children],
+      stopRowOf(stop),
+      [
+        "Last failed call",
+        failed && markup`<span class="text">${plain(withTool(failed.tool, failed.error!), 500)}</span>`
+      ],
       ["Earlier failures", failures]
     ])
   ]

@@ -2,7 +2,7 @@
  * The list of sessions, and the story of one.
  */
 import { chatOf } from "@toolscope/core/internal/shared/chats"
-import { isStopMark } from "@toolscope/core/internal/shared/inbox"
+import { isStopMark, readRecords } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
 import {
   type Call,
@@ -29,7 +29,7 @@ import { describeQueue, type JobWait, stoppedStatus, waitStatuses } from "../ses
 import { cursorOf, placeOf } from "../sessions/sessionList.ts"
 import { states, type Told } from "../sessions/stories.ts"
 import { identityLinkIn } from "./identityView.ts"
-import { dueOf, jobFactsOf, jobFormsOf, programRowsOf, stopForm, waitOf } from "./jobView.ts"
+import { childrenOf, dueOf, jobFactsOf, jobFormsOf, programRowsOf, stopForm, stopRowOf, waitOf } from "./jobView.ts"
 import { ago, linkTo, orProblem, Problem, type Query, search, select, type Visit } from "./parts.ts"
 import { stopFormIn } from "./stopCall.ts"
 
@@ -45,12 +45,14 @@ const maxOpen = 10
 const unbegunView = Effect.fnUntraced(function* ({ readOnly, stories }: Visit, id: string) {
   const program = yield* stories.program(id)
   if (program === undefined) return markup`<main class="page"><p class="empty">The log has no such session.</p></main>`
-  const isStopped = (yield* stories.log.mail(id)).some(isStopMark)
+  const mark = (yield* stories.log.mail(id)).find(isStopMark)
+  const isStopped = mark !== undefined
+  const stop = mark && (yield* readRecords(stories.log, id)).get("stopped", "job")
   const wait = describeQueue(program.queuedBehind ?? [])
   return markup`
     <main id="session" class="page">
       <h1><span class="text">${id}</span> ${pill(isStopped ? stoppedStatus : waitStatuses.queue)}</h1>
-      ${!isStopped && waitOf(wait, true)}${rowsOf(programRowsOf(program))}${!readOnly && !isStopped && stopForm(id)}
+      ${!isStopped && waitOf(wait, true)}${rowsOf([...programRowsOf(program), stopRowOf(stop ?? (mark?.at === undefined ? undefined : { at: mark.at }))])}${!readOnly && !isStopped && stopForm(id)}
     </main>`
 })
 
@@ -69,7 +71,7 @@ export const sessionView = (visit: Visit): Effect.Effect<Markup, Problem> =>
     return markup`
       <main id="session" class="page">
         ${headOf(story, status, owner && `belongs to ${owner}`, ["began ", timeOf(startedAt)], chat)}
-        ${jobFactsOf(told)}
+        ${jobFactsOf(told, yield* childrenOf(stories, told))}
         <p class="open">${open.map(
           (entry) =>
             markup`<a href="${linkTo({ entry: entry.id })}">${entry.tool}: ${statusOfEntry(entry).words.toLowerCase()}</a>`
@@ -195,10 +197,12 @@ export const sessionsView = ({ query, stories, timeZone }: Visit): Effect.Effect
     const older =
       next &&
       markup`<a class="more" href="${linkTo({ ...query, after: cursorOf(next) })}">Sessions before ${timeOf(next.updatedAt)}</a>`
+    const isUnbegun = id !== undefined && (yield* stories.log.page({ id })).length === 0 && (yield* stories.program(id))
     return markup`
       <main id="sessions" class="page">
         ${filtersOf(query)}
+        ${isUnbegun && markup`<p class="text">The job <a href="${linkTo({ session: id })}">${plain(id, 100)}</a> has not begun.</p>`}
         <ol class="rows" aria-label="Sessions, newest first">${found.map(rowOf)}</ol>
-        ${found.length === 0 && markup`<p class="empty">No session matches${next !== undefined && " so far"}.</p>`}${older}
+        ${found.length === 0 && !isUnbegun && markup`<p class="empty">No session matches${next !== undefined && " so far"}.</p>`}${older}
       </main>`
   }).pipe(orProblem)

@@ -60,7 +60,7 @@ const startShop = async (statuses: Record<number, Array<number>>) => {
     run(Checkout.start(id, { order, user: "Bea", card: Redacted.make("card-of-bea") }))
   const entryOf = async (session: string) =>
     (await vi.waitUntil(async () => (await run(Inbox.list(log, { session }))).items[0], 30_000)).id
-  return { entryOf, file, paid, run, site, start, stopRunner }
+  return { entryOf, file, log, paid, run, site, start, stopRunner }
 }
 
 describe.each([1280, 390])("at a width of %i", { timeout: 120_000 }, (width) => {
@@ -179,6 +179,18 @@ describe.each([1280, 390])("at a width of %i", { timeout: 120_000 }, (width) => 
     await look(page, "quick-child")
     await page.getByRole("link", { name: "gives-up", exact: true }).click()
     await page.locator("h1", { hasText: /gives-up.*Failed/ }).waitFor()
+  })
+
+  it("calls a job with an unreadable signal a job, and points to that signal", async () => {
+    const { entryOf, log, run, site, start } = await startShop({})
+    await start("ships", 1)
+    await run(Signal.make("shipped", Schema.Int).send(log, "ships", 1, { id: "parcel" }))
+    const page = await open(`${site}#entry=${await entryOf("ships")}`)
+    await sees(page, "send a corrected signal")
+    expect(await page.locator(".detail").innerText()).toContain(
+      "This job could not continue. Its schema rejects a signal."
+    )
+    await look(page, "unreadable")
   })
 
   it("warns before the approval of a repeat, and of no other call", async () => {

@@ -13,12 +13,16 @@ import { keepsTrying } from "@toolscope/trace/internal/shared/story"
 const mendOrder =
   "look up the earlier writes of its scope. If any is missing, make it again (book again), or take everything back (refund) and release each identity"
 
+export const isUnreadableSignal = ({ kind, review, tool }: InboxEntry): boolean =>
+  kind === "stalled" && review === undefined && tool === "signal"
+
 export const adviceOf = (entry: InboxEntry): string => {
   const { kind, review } = entry
   if (keepsTrying(entry)) return "It continues by itself once its service is back. Or end it for good"
   if (isStuckJob(entry)) return "Remove the cause that its error names, and run the job again. Or end it for good"
   if (review === "unfinished") return "If your application will run the job again, wait. Otherwise end it for good"
   if (review === "doubled") return "Look both up at their service. Remove this one there only if the earlier one stands"
+  if (isUnreadableSignal(entry)) return "Its schema rejects a signal. Do what its error says"
   if (kind === "stalled") return "Find the cause in the log of the server, and remove it"
   if (isEntryHeldBack(entry)) return "Do not remove it now. This entry closes or returns once the final call is settled"
   if (isStrandedWrite(entry))

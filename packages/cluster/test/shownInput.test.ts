@@ -8,9 +8,9 @@ it.effect("the secret fields that 0.14.0 has stored stay masked, and the others 
   Effect.gen(function* () {
     const { mail, mailbox } = JSON.parse(readFileSync(new URL("golden/0.14.0/secrets.json", import.meta.url), "utf8"))
     const log = Log.memory()
-    const show = () => maskInput(log, "Checkout", { order: 7, card: "4242" })
+    const show = () => maskInput(log, "Checkout", { order: 7, card: "4242", pin: 1 })
     assert.strictEqual(yield* show(), "<redacted>")
     yield* log.post(mailbox, mail)
-    assert.deepStrictEqual(yield* show(), { order: 7, card: "<redacted>" })
+    assert.deepStrictEqual(yield* show(), { order: 7, card: "<redacted>", pin: "<redacted>" })
   })
 )

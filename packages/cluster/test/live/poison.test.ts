@@ -28,6 +28,18 @@ describe.concurrent.each(databases)("a runner on %s", { timeout: 180_000 }, (_, 
     assert.include(await startRunner(location, "mended", ...ids), "Succeeded Succeeded Succeeded")
   })
 
+  it("outlives the stop of a job whose replay kills it, and completes that stop once the code is mended", async () => {
+    const location = newLog()
+    const countDeaths = async (mode: string) => {
+      let deaths = 0
+      while (deaths < 8 && (await startRunner(location, mode, "deadly")) === undefined) deaths++
+      return deaths
+    }
+    assert.strictEqual(await countDeaths("poisoned"), 5)
+    assert.strictEqual(await countDeaths("stopped"), 1)
+    assert.match((await startRunner(location, "mended", "deadly"))!, /^Failed$/m)
+  })
+
   it("gives up no job while something else kills it after each start", async () => {
     const location = newLog()
     for (let deaths = 0; deaths < 7; deaths++) assert.isUndefined(await startRunner(location, "killed", "slow"))

@@ -1,6 +1,7 @@
 /**
  * A runner in a process of its own, for `poison.test.ts`. It prints what happens, and ends when its jobs are settled.
  * The job `poison` kills it. In the mode `killed`, something else does, a moment after the job `slow` has had its chance.
+ * The job `deadly` kills it with its own code, and so also in a replay. The mode `stopped` stops all jobs.
  */
 import { Contract, Fanout, Inbox, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
@@ -27,7 +28,10 @@ const Read = Tool.make("read", {
 
 const Job = Program.make("Job", { input: Schema.Void })
 
-const live = Job.layer((_, id) => Effect.orDie(Fanout.call(Read, { id })), {
+const code = (_: void, id: string) =>
+  id === "deadly" && mode !== "mended" ? Effect.asVoid(die) : Effect.orDie(Fanout.call(Read, { id }))
+
+const live = Job.layer(code, {
   inbox: { onPerson: ({ error, session }) => print(`alert ${session}: ${String(error)}`) }
 })
 
@@ -35,6 +39,7 @@ const main = Effect.gen(function* () {
   const { log } = yield* Runner.Runner
   for (const id of ids) if ((yield* Job.status(id)) === undefined) yield* Job.start(id, undefined)
   if (mode === "killed") yield* Effect.delay(die, "2 seconds")
+  if (mode === "stopped") yield* Effect.forEach(ids, (id) => Job.stop(id))
   if (mode === "mended") for (const { id } of (yield* Inbox.list(log)).items) yield* Inbox.retry(log, id)
   const readTags = Effect.forEach(ids, (id) => Effect.map(Job.status(id), (status) => status?._tag))
   const tags = yield* Effect.repeat(readTags, {

@@ -46,3 +46,16 @@ describe.concurrent.each(databases)("a runner on %s", { timeout: 180_000 }, (_, 
     assert.match((await startRunner(location, "mended", "slow"))!, /^Succeeded$/m)
   })
 })
+
+it(
+  "alerts nobody of a keyed write that was cut off, while its job waits for a place",
+  { timeout: 90_000 },
+  async () => {
+    const [[, newFile]] = databases
+    const location = newFile()
+    assert.isUndefined(await startRunner(location, "killed", "slow", "keyed", "plain"))
+    const output = await startRunner(location, "crowded")
+    assert.include(output, "alert plain")
+    assert.notInclude(output, "alert keyed")
+  }
+)

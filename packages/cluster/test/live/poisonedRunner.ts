@@ -2,9 +2,11 @@
  * A runner in a process of its own, for `poison.test.ts`. It prints what happens, and ends when its jobs are settled.
  * The job `poison` kills it. In the mode `killed`, something else does, a moment after the job `slow` has had its chance.
  * The job `deadly` kills it with its own code, and so also in a replay. The mode `stopped` stops all jobs.
+ * The jobs `keyed` and `plain` make a slow write. In the mode `crowded`, there is one place, and the runner ends soon after an alert.
  */
 import { Contract, Fanout, Inbox, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
@@ -19,6 +21,7 @@ const die = Effect.sync(() => process.kill(process.pid, "SIGKILL"))
 const Read = Tool.make("read", {
   parameters: Schema.Struct({ id: Schema.String }),
   contract: Contract.readOnly,
+  timeout: "2 minutes",
   handler: ({ id }) => {
     if (mode === "mended") return Effect.void
     // a neighbour's call outlasts the poison's, so it finishes only by running alone
@@ -26,19 +29,34 @@ const Read = Tool.make("read", {
   }
 })
 
+const makeWrite = (name: string, contract: Contract.Contract) =>
+  Tool.make(name, { contract, handler: () => Effect.sleep("1 minute") })
+const writes = new Map([
+  ["keyed", makeWrite("keyed", Contract.request({ repeat: "keyed" }))],
+  ["plain", makeWrite("plain", Contract.request())]
+])
+
 const Job = Program.make("Job", { input: Schema.Void })
 
-const code = (_: void, id: string) =>
-  id === "deadly" && mode !== "mended" ? Effect.asVoid(die) : Effect.orDie(Fanout.call(Read, { id }))
+const code = Effect.fnUntraced(function* (_: void, id: string) {
+  if (id === "deadly" && mode !== "mended") yield* die
+  const write = writes.get(id)
+  yield* write === undefined ? Fanout.call(Read, { id }) : Fanout.call(write)
+}, Effect.orDie)
+
+const hasAlerted = Latch.makeUnsafe()
 
 const live = Job.layer(code, {
-  inbox: { onPerson: ({ error, session }) => print(`alert ${session}: ${String(error)}`) }
+  inbox: {
+    onPerson: ({ error, session }) => Effect.andThen(print(`alert ${session}: ${String(error)}`), hasAlerted.open)
+  }
 })
 
 const main = Effect.gen(function* () {
   const { log } = yield* Runner.Runner
   for (const id of ids) if ((yield* Job.status(id)) === undefined) yield* Job.start(id, undefined)
   if (mode === "killed") yield* Effect.delay(die, "2 seconds")
+  if (mode === "crowded") return yield* Effect.andThen(hasAlerted.await, Effect.sleep("2 seconds"))
   if (mode === "stopped") yield* Effect.forEach(ids, (id) => Job.stop(id))
   if (mode === "mended") for (const { id } of (yield* Inbox.list(log)).items) yield* Inbox.retry(log, id)
   const readTags = Effect.forEach(ids, (id) => Effect.map(Job.status(id), (status) => status?._tag))
@@ -51,5 +69,6 @@ const main = Effect.gen(function* () {
   yield* print(tags.join(" "))
 })
 
-const runner = location.startsWith("postgres") ? Runner.postgres(location) : Runner.sqlite(location)
+const options = mode === "crowded" ? { maxRunningJobs: 1, drain: 0 } : {}
+const runner = location.startsWith("postgres") ? Runner.postgres(location, options) : Runner.sqlite(location, options)
 await Effect.runPromise(Effect.provide(main, Layer.provideMerge(live, runner)))

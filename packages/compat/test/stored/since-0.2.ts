@@ -19,6 +19,8 @@ const keyed = (name: string, approval: "always" | "never", rest: Effect.Effect<v
     contract: Contract.make({
       effect: "additive",
       repeat: "keyed",
+      // the records grow older than the default of a day
+      keyLasts: Infinity,
       compensate: ({ key }) => did(`undo ${name} ${tail(key)}`, undefined)
     }),
     handler: () =>

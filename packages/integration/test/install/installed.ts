@@ -10,7 +10,10 @@ import { succeed, write } from "./project.ts"
 /** The README's programs with their output. */
 const examples = [
   ...readFileSync(join(root, "README.md"), "utf8").matchAll(/^```ts\n([\s\S]*?)^```(?:\s*^```text\n([\s\S]*?)^```)?/gm)
-].map(([, code, output]) => ({ code: code!, output: output ?? `${/\/\/ => (.*)/.exec(code!)![1]}\n` }))
+].map(([, code, output]) => ({
+  code: code!,
+  output: output ?? [...code!.matchAll(/\/\/ => (.*)/g)].map(([, line]) => `${line}\n`).join("")
+}))
 const readmeOf = (name: string) => packages.find((each) => each.name === name)!.readme
 
 /** An adapter for a framework loads only once the user has installed that framework. */

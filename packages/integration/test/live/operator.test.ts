@@ -316,9 +316,9 @@ it("the console closes a write with the result for which its job waits", async (
   const runJob = () => run(Effect.provide(runner.run(checkout), TestClock.layer()))
   await runJob()
   const [ask, { id }] = [mount(), await run(runner.doubt)]
-  assert.include((await ask({ view: "inbox", entry: id })).text, '<input name="result"')
+  assert.include((await ask({ view: "inbox", entry: id })).text, "result › receipt")
   const statuses = []
-  for (const result of ["", "r1", '{"receipt": 1}', '{"receipt": "r1"}'])
-    statuses.push((await ask({}, { entry: id, action: "happened", form: { result } })).status)
-  assert.deepStrictEqual([statuses, await runJob(), bank.mails], [[400, 400, 400, 200], "succeeded", ["r1"]])
+  for (const form of [{}, { f0: "" }, { f0: "r1" }])
+    statuses.push((await ask({}, { entry: id, action: "happened", form })).status)
+  assert.deepStrictEqual([statuses, await runJob(), bank.mails], [[400, 400, 200], "succeeded", ["r1"]])
 })

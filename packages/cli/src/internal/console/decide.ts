@@ -51,8 +51,12 @@ const answerOf = (question: Question.Question, form: Decision["form"]): Effect.E
 const resultOf = Effect.fnUntraced(function* (stories: Visit["stories"], entry: Inbox.Entry, form: Decision["form"]) {
   const write = (yield* stories.find(entry.session))?.job?.awaitedWrites.find((one) => one.entry === entry.id)
   if (write?.needsResult !== true) return undefined
-  return Object(yield* Effect.fromResult(filled(resultFormOf(write), undefined, form))).result as
-    Schema.Json | undefined
+  const fields = resultFormOf(write)
+  // a hasty click must not continue the job with an empty receipt
+  const isBlank = fields.every((_, i) => (form[`f${i}`] ?? "").trim() === "")
+  if (isBlank && fields.some(({ isRequired }) => isRequired))
+    return yield* wrong("The job needs the result of this call. Fill it in.", "f0")
+  return Object(yield* Effect.fromResult(filled(fields, undefined, form))).result as Schema.Json | undefined
 })
 
 const store = Effect.fnUntraced(function* ({ by, stories }: Visit, entry: Inbox.Entry, { action, form }: Decision) {

@@ -5,17 +5,11 @@ import * as Core from "@toolscope/core/Signal"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { checkDuration, checkOptions, isObject, mustBe, usageError } from "../arguments.ts"
+import { checkDuration, checkOptions, mustBe } from "../arguments.ts"
 import type { StandardResult, StandardSchema } from "../tool/schema.ts"
 import { type AwaitSignalOptions, type JobSignal, SignalError } from "./jobSignalTypes.ts"
 import { checkStoredSession, coreLog, toLogError } from "./logOf.ts"
-
-interface Parts {
-  readonly core: Core.Signal<Schema.Json>
-  readonly schema: StandardSchema<any, any>
-}
-
-const partsBySignal = new WeakMap<object, Parts>()
+import { findParts, partsBySignal } from "./signalParts.ts"
 
 const validate = (schema: StandardSchema<any, any>, json: unknown): StandardResult<unknown> => {
   const result = schema["~standard"].validate(json)
@@ -74,14 +68,6 @@ export const jobSignal = <Input, Output>(
   partsBySignal.set(signal, { core, schema })
   return signal
 }
-
-const findParts = (caller: string, signal: unknown): Parts => {
-  const parts = isObject(signal) ? partsBySignal.get(signal) : undefined
-  if (parts === undefined) throw usageError(caller, "needs a signal that jobSignal() has made")
-  return parts
-}
-
-export const coreSignalOf = (signal: unknown): Core.Signal<Schema.Json> => findParts("everyFault()", signal).core
 
 /**
  * Throws if an argument is wrong.

@@ -7,7 +7,7 @@ import { checkTools, coreTools } from "../run/fanout.ts"
 import { provideTopLevelServices } from "../run/topLevel.ts"
 import type { RunSessionOptions, SessionContext } from "../run/runTypes.ts"
 
-export { coreSignalOf } from "../durable/jobSignals.ts"
+export { coreSignalOf } from "../durable/signalParts.ts"
 
 export const makeSweepJob = <A>(
   job: (session: SessionContext) => A | PromiseLike<A>,

@@ -127,7 +127,9 @@ describe("a program on one runner", () => {
 
   it.live("stays stopped, although the stop follows its start at once and a replay would catch it", () => {
     let payments = 0
-    const lookup = Effect.ignore(Fanout.run(Plan.effect(Effect.never, Contract.readOnly)))
+    // the stop may come before the look-up, which then begins only after the message
+    const mayAnswer = Latch.makeUnsafe()
+    const lookup = Effect.ignore(Fanout.run(Plan.effect(mayAnswer.await, Contract.readOnly)))
     const pay = Effect.sync(() => `payment ${++payments}`)
     const use = Effect.gen(function* () {
       const { log } = yield* Runner.Runner
@@ -135,6 +137,7 @@ describe("a program on one runner", () => {
       yield* Trip.stop("trip")
       const error = yield* Effect.flip(Trip.run("trip", oslo))
       assert.deepStrictEqual([typeof error === "object" && error.reason._tag, payments], ["Stopped", 0])
+      yield* mayAnswer.open
       yield* Session.send(log, "trip", "continue")
       assert.strictEqual(yield* Trip.run("trip", oslo), "payment 1")
     })

@@ -36,9 +36,13 @@ const writes = new Map([
   ["plain", makeWrite("plain", Contract.request())]
 ])
 
+const Stored = Tool.make("stored", { contract: Contract.request(), handler: () => Effect.void })
+
 const Job = Program.make("Job", { input: Schema.Void })
 
 const code = Effect.fnUntraced(function* (_: void, id: string) {
+  // a stop replays a job only as far as it has stored something
+  if (id === "deadly" && mode !== "stopped") yield* Fanout.call(Stored)
   if (id === "deadly" && mode !== "mended") yield* die
   const write = writes.get(id)
   yield* write === undefined ? Fanout.call(Read, { id }) : Fanout.call(write)
@@ -58,10 +62,17 @@ const main = Effect.gen(function* () {
   if (mode === "killed") yield* Effect.delay(die, "2 seconds")
   if (mode === "crowded") return yield* Effect.andThen(hasAlerted.await, Effect.sleep("2 seconds"))
   if (mode === "stopped") yield* Effect.forEach(ids, (id) => Job.stop(id))
-  if (mode === "mended") for (const { id } of (yield* Inbox.list(log)).items) yield* Inbox.retry(log, id)
   const readTags = Effect.forEach(ids, (id) => Effect.map(Job.status(id), (status) => status?._tag))
+  if (mode === "mended" && (yield* readTags).includes("AwaitsOperator")) {
+    // the entry of a session that a dead process still has appears a moment later
+    const { items } = yield* Effect.repeat(Inbox.list(log), {
+      until: ({ items }) => items.length > 0,
+      schedule: Schedule.spaced(200)
+    })
+    for (const { id } of items) yield* Inbox.retry(log, id)
+  }
   const tags = yield* Effect.repeat(readTags, {
-    until: (all) => !all.includes("Running"),
+    until: (all) => !all.includes("Running") && (mode !== "mended" || !all.includes("AwaitsOperator")),
     schedule: Schedule.spaced(200)
   })
   // the worker needs two rounds for a session that a dead process still has

@@ -378,6 +378,7 @@ describe("the inbox", () => {
     isUp = true
     await press(page, "Try again")
     await sees(page, "Happened, according to a probe")
+    await page.goBack()
     await sees(page, "Tries")
   })
 
@@ -502,6 +503,7 @@ it("lets an operator find a killed checkout, and have its room cancelled", async
   await page.getByText("Unfinished job").click()
   await sees(page, "undoes nothing by itself")
   expect(rooms().size).toBe(1)
+  await page.getByText("End this job…").click()
   await press(page, "End the job and undo its writes")
   await sees(page, "Ended, undo requested by Ada")
   await expect.poll(() => rooms().size, { timeout: 30_000 }).toBe(0)

@@ -1,4 +1,4 @@
-/** What a service does with a `Program`, beside few and beside many stored jobs. SQL copies those from one real job. */
+/** Times a service's calls of a `Program`, beside few and beside many stored jobs. SQL copies those from one real job. */
 import * as PgClient from "@effect/sql-pg/PgClient"
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import { Program, Runner } from "@toolscope/cluster"

@@ -105,12 +105,12 @@ export const makeRateLimitRows = (
         sql`${row.refilled} + ${earned} * ${millisPerToken}`
       )
       const answer = sql`(${available} - ${number(tokens)})`
-      const left = allowOverflow ? answer : choose(sql`${answer} >= 0`, answer, available)
+      const remainingTokens = allowOverflow ? answer : choose(sql`${answer} >= 0`, answer, available)
       return {
         answer,
-        tokens: left,
+        tokens: remainingTokens,
         refilled,
-        expires: sql`${refilled} + ceil(${capacity} - ${left}) * ${millisPerToken}`
+        expires: sql`${refilled} + ceil(${capacity} - ${remainingTokens}) * ${millisPerToken}`
       }
     })
     return Effect.map(counted, ({ answer, elapsed }) => [answer, Math.max(0, elapsed)])

@@ -51,7 +51,7 @@ export interface JobState {
   readonly wait: JobWait | undefined
   /** The writes whose verdict continues it. */
   readonly awaitedWrites: ReadonlyArray<WriteWait>
-  /** What it has waited for and got past, oldest first. Its story omits those failures. */
+  /** The failures that the job has got past, oldest first. The job's story omits them. */
   readonly earlierFailures: ReadonlyArray<{ readonly at: number; readonly why: string }>
   /** `by` is absent unless an operator has stopped it. */
   readonly stop: { readonly at: number; readonly by?: string } | undefined

@@ -37,8 +37,8 @@ export const prefetchJobs = Effect.fnUntraced(function* (
   const prefetched: SqlLog.SqlLog = {
     ...log,
     read: (id) => {
-      const known = ticks.get(id) ?? (rowsById.get(id)?.hasTicks === false ? [] : undefined)
-      return known === undefined ? log.read(id) : Effect.succeed(known)
+      const prefetchedTicks = ticks.get(id) ?? (rowsById.get(id)?.hasTicks === false ? [] : undefined)
+      return prefetchedTicks === undefined ? log.read(id) : Effect.succeed(prefetchedTicks)
     },
     mail: (name) => (mailByName.has(name) ? Effect.succeed(mailByName.get(name)!) : log.mail(name)),
     unlessDeleted: (id, incarnation, effect) =>

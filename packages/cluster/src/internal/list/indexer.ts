@@ -58,9 +58,9 @@ export const keepIndexCurrent = (runner: Runner["Service"], ownProgram: string):
     if (programs[0] !== ownProgram) return
     for (let below = Number.MAX_SAFE_INTEGER; ;) {
       const rows = yield* jobRows.outdated(programs, below, batchSize)
-      const own = rows.filter(isOurs)
+      const rowsOfThisRunner = rows.filter(isOurs)
       const startedAt = performance.now()
-      if (own.length > 0) yield* index(own)
+      if (rowsOfThisRunner.length > 0) yield* index(rowsOfThisRunner)
       if (rows.length < batchSize) return
       below = rows.at(-1)!.position
       // after an upgrade every row is stale, so leave half of the time to the jobs

@@ -125,10 +125,10 @@ export const listJobs = Effect.fnUntraced(function* <I, A, E>(
   for (let size = limit + 1; ; size = Math.max(size, Math.min(2 * size, maxLimit))) {
     const rows = yield* jobRows.candidates(filter, below, size)
     const log = yield* prefetchJobs(runner.log, rows)
-    const found = yield* Effect.forEach(rows, (row) => readIfMatching(definition, jobRows, filter, row), {
+    const matchingJobs = yield* Effect.forEach(rows, (row) => readIfMatching(definition, jobRows, filter, row), {
       concurrency: maxConcurrentReads
     }).pipe(Effect.provideService(Runner, { ...runner, log }))
-    for (const [i, one] of found.entries()) {
+    for (const [i, one] of matchingJobs.entries()) {
       if (one !== undefined && items.length + unreadable.length === limit) return { items, unreadable, next: below }
       if (one instanceof ProgramError) unreadable.push(one)
       else if (one !== undefined) items.push(one)

@@ -17,11 +17,11 @@ import type { Run } from "../protocol.ts"
 
 type Storage = MessageStorage["Service"]
 
-/** What has become of a request. */
+/** The end of a request, as its caller learns it. */
 export type Outcome =
   | { readonly _tag: "Answered"; readonly reply: Exit.Exit<string> }
   | { readonly _tag: "Lost" }
-  /** It was to begin a job that the log knows. */
+  /** The request was to begin a new job, but the log already has that job. */
   | { readonly _tag: "NotStored" }
 
 export const notStored: Outcome = { _tag: "NotStored" }

@@ -5,7 +5,7 @@
  *   telling us, so a reservation expires.
  * - **Oldest first.** While requests wait in the database, a new one takes no place by itself.
  * - **A job that waits for another lends its place**, or parents could fill all places and leave none for their children.
- *   It takes the place back at once, even beyond the limit, because it is in memory anyway.
+ *   The job takes the place back at once, even beyond the limit, because it is in memory anyway.
  */
 import { currentHeap } from "@toolscope/core/internal/shared/platform"
 import * as Entity from "effect/cluster/Entity"

@@ -1,5 +1,5 @@
 /**
- * What the rule against duplicates knows of a call, and of the earlier writes that it may repeat.
+ * The inputs of the rule against duplicates: a call, and the earlier writes that it may repeat.
  */
 import type { Doubt } from "../plan/duplicateDecision.ts"
 import type { Memory } from "./memory.ts"
@@ -47,7 +47,7 @@ export interface CallSituation extends PendingCall {
   readonly repeatedPlacePrefixes: ReadonlyArray<string>
   /** The successes since the user's last message that this call would repeat (`finishedWrites.ts`). */
   readonly finishedWrites: ReadonlyArray<Write>
-  /** Who has written the call. Absent before its turn. */
+  /** The model's response or the code that has written the call. Absent before the call's turn. */
   readonly author?: ModelResponse | "code"
 }
 

@@ -75,7 +75,7 @@ export const childOfSignal = (name: string): string | undefined =>
 
 export const isForPerson = ({ signal }: Pick<Question, "signal">): boolean => signal === undefined
 
-/** What a job waits for, apart from people. */
+/** The signals and children for which a job waits. */
 export interface Awaited {
   /** The names of the signals. */
   readonly signals: ReadonlyArray<string>

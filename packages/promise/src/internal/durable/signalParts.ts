@@ -1,5 +1,5 @@
 /**
- * What lies behind a `jobSignal`. It has a file of its own, because the public declarations must name no type of Effect.
+ * The core's signal and the schema behind a `jobSignal`. They have a file of their own, because the public declarations must name no type of Effect.
  */
 import type * as Core from "@toolscope/core/Signal"
 import type * as Schema from "effect/Schema"

@@ -18,7 +18,7 @@ export interface Outsiders extends People {
   readonly signals?: ReadonlyArray<SweptSignal<Signal.Signal<any>>>
 }
 
-/** What a sender remembers of one signal. */
+/** A sender's record of one signal. */
 export interface Delivery extends Required<SweptSignal<Signal.Signal<any>>> {
   readonly id: string
   readonly mode: FaultMode | undefined

@@ -114,7 +114,7 @@ export const isLibraryError = (u: object): u is Fields => {
   return isMadeInDependency(u) || isObject(headers ?? responseHeaders) || [config, options, request].some(isHttpMessage)
 }
 
-/** Where got, Octokit's plugin, axios-retry and gaxios count their retries. AWS and p-retry count all attempts. */
+/** The fields in which got, Octokit's plugin, axios-retry and gaxios count their retries. AWS and p-retry count all attempts. */
 const retryCountPaths = [
   ["retryCount"],
   ["request", "retryCount"],

@@ -43,8 +43,8 @@ const findMask = (live: LiveRun, params: string): string | undefined => {
   }
   const writtenMasks = [...masks, ...listWrittenRedactedIn(params)]
   if (writtenMasks.length === 0) return undefined
-  const shown = JSON.stringify(listShownParts(prompt))
-  const shownMasks = [...listRegisteredMasksIn(shown), ...listShownRedactedIn(shown)]
+  const promptText = JSON.stringify(listShownParts(prompt))
+  const shownMasks = [...listRegisteredMasksIn(promptText), ...listShownRedactedIn(promptText)]
   return writtenMasks.find((mask) => shownMasks.includes(mask))
 }
 

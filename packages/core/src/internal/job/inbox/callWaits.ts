@@ -66,10 +66,10 @@ export class CallWaits {
     const { call, key, live } = write
     const { contract, tool } = call.spec
     const actsAtStart = Contract.actsAtStart(contract)
-    const given = this.verdicts.findResult(write, actsAtStart ? tool : asResultOfCommit(success))
+    const operatorResult = this.verdicts.findResult(write, actsAtStart ? tool : asResultOfCommit(success))
     const why =
-      given?._tag === "Failure"
-        ? `it has happened, but its schema rejects the result that it was given: ${codec.describeIssues(given.failure)}`
+      operatorResult?._tag === "Failure"
+        ? `it has happened, but its schema rejects the result that it was given: ${codec.describeIssues(operatorResult.failure)}`
         : "it has happened, and its result is unknown"
     const result = describeResult(success)
     return {

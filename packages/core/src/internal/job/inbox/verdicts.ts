@@ -52,7 +52,7 @@ export class Verdicts {
     return this.records.all("waits", "job").some(({ writes }) => writes.some((write) => write.call === call))
   }
 
-  /** What the job's last stored wait says of this call. */
+  /** Lists this call's open writes in the job's last stored wait. */
   listLastWaitsOf(call: string): ReadonlyArray<WriteWait> {
     return findLastWait(this.records)?.writes.filter((write) => write.call === call && write.open !== undefined) ?? []
   }

@@ -1,4 +1,4 @@
-/** What a job needs in order to call another `Program`. `@toolscope/cluster` makes those calls. */
+/** The helpers with which a job calls another `Program`. `@toolscope/cluster` makes those calls. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"

@@ -4,7 +4,7 @@
  */
 import * as internals from "ai/internal"
 
-const testedVersion = "7.1.27"
+const testedVersion = "7.1.30"
 
 type Internals = typeof internals
 

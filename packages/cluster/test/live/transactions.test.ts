@@ -2,7 +2,7 @@
 import { PgClient } from "@effect/sql-pg"
 import { SqliteClient } from "@effect/sql-sqlite-node"
 import { assert, it } from "@effect/vitest"
-import { Session } from "@toolscope/core"
+import { Session, Signal } from "@toolscope/core"
 import { Cause, Effect, Fiber, Latch, Layer, Logger, Redacted, Schema } from "effect"
 import { SqlClient } from "effect/sql"
 import { afterAll } from "vitest"
@@ -86,6 +86,20 @@ it.live.each([
     yield* awaitShipment("order-2")
     assert.deepStrictEqual([shipped, yield* Ship.status("order-1")], [[2], undefined])
   }).pipe(withShop(runner(), database(), shipped))
+})
+
+it.live("refuses a signal in a transaction, whose rows its job might not see, and sends it after the commit", () => {
+  const url = postgres.newDatabase()
+  return Effect.gen(function* () {
+    const [sql, { log }] = [yield* SqlClient.SqlClient, yield* Runner.Runner]
+    const send = (id: string) => Effect.orDie(Signal.make("paid", Schema.Int).send(log, "order-1", 1, { id }))
+    assert.include(yield* defectOf(sql.withTransaction(send("inside"))), "sql.afterCommit")
+    yield* sql.withTransaction(sql.afterCommit(Effect.asVoid(send("after"))))
+    assert.deepStrictEqual(
+      (yield* Signal.unread(log, "order-1")).map(({ id }) => id),
+      ["after"]
+    )
+  }).pipe(withShop(Runner.postgres(url), onPostgres(url), []))
 })
 
 it.live("a commit gives its job a status, its first input and its turn, even while no worker is up", () => {

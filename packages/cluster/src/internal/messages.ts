@@ -1,6 +1,7 @@
 /**
  * The request to run a session, and its reply, as text. The cluster stores both in its own tables, so we encrypt them with the key of the log.
  */
+import type { Log } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { ProgramError, Unreadable } from "../ProgramError.ts"
@@ -44,6 +45,8 @@ const message = <A>(kind: string, schema: Codec<A>) => {
 export const messagesOf = <I, A, E>(input: Codec<I>, success: Codec<A>, failure: Codec<E>) => ({
   request: message("request", input),
   listInputSecrets: (): Secrets => findSecrets(input as Schema.Codec<I>),
+  /** The logs that a caller need not tell of those secrets again. */
+  logsThatKnowSecrets: new WeakSet<Log>(),
   reply: message(
     "reply",
     Schema.Exit(success as Schema.Codec<A>, Schema.Union([failure as Schema.Codec<E>, ProgramError]), Schema.Defect())

@@ -1,7 +1,8 @@
 /**
- * Lets the console show the input of a job, although it lacks the schema. Each layer of a `Program` stores which fields of its
- * input have a secret in them. Those records only accumulate, so a later schema never reveals what an earlier one has hidden.
- * A caller may have another schema than any runner, so a field that no record names is masked too.
+ * Lets the console show the input of a job, although it lacks the schema. Each layer of a `Program`, and each caller with a secret,
+ * stores which fields of its input have a secret in them.
+ * Those records only accumulate, so a later schema never reveals what an earlier one has hidden.
+ * A field that no record names is masked too.
  */
 import { hasRedactedPart, shortHash } from "@toolscope/core/internal/shared/runners"
 import { storeOf } from "@toolscope/core/internal/shared/store"

@@ -63,16 +63,43 @@ describe.concurrent("a parent", () => {
     }).pipe(onRunner(live))
   })
 
+  type Payment = Effect.Effect<string, never, Runner.Runner>
+  const inComposite = (handler: Payment, options = {}): Payment =>
+    Effect.orDie(
+      Fanout.call(Tool.composite("pay", { success: Schema.String, tools: [], handler: () => handler }), {}, options)
+    )
+  const inStep = (code: Payment): Payment => Effect.orDie(Session.step("pay", code, { success: Schema.String }))
+  const places: Record<string, (payment: Payment) => Payment> = {
+    "an atomic scope": (payment) => payment,
+    "a step of an atomic scope": inStep,
+    "a composite tool of an atomic scope": inComposite,
+    "a step of such a tool": (payment) => inComposite(inStep(payment))
+  }
+
   for (const method of ["run", "start"] as const)
-    it.live(`cannot ${method} a job in an atomic scope, which could not undo it`, () => {
-      const { charges, live } = makeShop((input, id) =>
-        Fanout.atomic(Effect.as(Card[method](`${id}/card`, input), "paid")).pipe(Effect.orDie)
+    for (const [place, wrap] of Object.entries(places))
+      it.live(`cannot ${method} a job in ${place}, which could not undo it`, () => {
+        const { charges, live } = makeShop((input, id) =>
+          Effect.orDie(Fanout.atomic(wrap(Effect.orDie(Effect.as(Card[method](`${id}/card`, input), "paid")))))
+        )
+        return Effect.gen(function* () {
+          assert.match(String(yield* Effect.exit(Order.run("order", "pay"))), /"Card" cannot be undone/)
+          assert.deepStrictEqual([charges, yield* Card.status("order/card")], [[], undefined])
+        }).pipe(onRunner(live))
+      })
+
+  it.live("runs a child in the final call of an atomic scope, and in a step after that scope", () => {
+    const { charges, live } = makeShop((input, id) =>
+      Effect.andThen(
+        Effect.orDie(Fanout.atomic(inComposite(pay(input, id), { final: true }))),
+        inStep(pay(input, `${id}/after`))
       )
-      return Effect.gen(function* () {
-        assert.match(String(yield* Effect.exit(Order.run("order", "pay"))), /"Card" cannot be undone/)
-        assert.deepStrictEqual([charges, yield* Card.status("order/card")], [[], undefined])
-      }).pipe(onRunner(live))
-    })
+    )
+    return Effect.gen(function* () {
+      assert.strictEqual(yield* Order.run("order", "pay"), "receipt")
+      assert.lengthOf(charges, 2)
+    }).pipe(onRunner(live))
+  })
 
   it.live("waits in an atomic scope for a child whose call has a contract", () => {
     const { live } = makeShop((input, id) =>

@@ -101,6 +101,26 @@ it.live("refuses a key that is no text, and a limit that is no count, before any
   }).pipe(onRunner(live))
 })
 
+it.live.each([{}, { concurrency: 2 }])("a key holds for the jobs of a caller that has only %o", (limits) => {
+  const sales = makeSales({ ...byArticle, ...limits })
+  const ids = ["a", "b", "c", "d"]
+  return Effect.gen(function* () {
+    yield* startAll(makeSales(limits), ids)
+    yield* until(() => sales.sold.length === 4)
+    assert.deepStrictEqual([sales.sold.toSorted(), sales.load.most], [ids, 1])
+  }).pipe(onRunner(sales.live))
+})
+
+it.live("alerts if the key fails for the job of a caller that lacks it", () => {
+  const sales = makeSales({ key: () => undefined as never })
+  return Effect.gen(function* () {
+    yield* startAll(makeSales({}), ["a"])
+    yield* until(() => sales.alerts.length > 0)
+    assert.include(String(sales.alerts[0]!.error), "must be a string or a number")
+    assert.deepStrictEqual([sales.sold, (yield* sales.Sale.status("a"))?._tag], [[], "AwaitsOperator"])
+  }).pipe(onRunner(sales.live))
+})
+
 it.live("a deploy that removes the limit lets the queued jobs go", () =>
   Effect.gen(function* () {
     const [file, before, after] = [yield* newFile, makeSales({ concurrency: 1 }), makeSales({})]

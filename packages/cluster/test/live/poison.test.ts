@@ -28,6 +28,16 @@ describe.concurrent.each(databases)("a runner on %s", { timeout: 180_000 }, (_, 
     assert.include(await startRunner(location, "mended", ...ids), "Succeeded Succeeded Succeeded")
   })
 
+  it("gives up the job whose services keep killing it", async () => {
+    const [location, ids] = [newLog(), ["heavy"]]
+    let deaths = 0
+    let output: string | undefined
+    while (deaths < 8 && (output = await startRunner(location, "poisoned", ...ids)) === undefined) deaths++
+    assert.strictEqual(deaths, 5)
+    assert.match(output!, /alert heavy: .*has crashed 5 times/)
+    assert.match((await startRunner(location, "mended", ...ids))!, /^Succeeded$/m)
+  })
+
   it("outlives the stop of a job whose replay kills it, and completes that stop once the code is mended", async () => {
     const location = newLog()
     const countDeaths = async (mode: string) => {

@@ -2,6 +2,7 @@
  * A runner in a process of its own, for `poison.test.ts`. It prints what happens, and ends when its jobs are settled.
  * The job `poison` kills it. In the mode `killed`, something else does, a moment after the job `slow` has had its chance.
  * The job `deadly` kills it with its own code, and so also in a replay. The mode `stopped` stops all jobs.
+ * The job `heavy` kills it while its services are built.
  * The jobs `keyed` and `plain` make a slow write. In the mode `crowded`, there is one place, and the runner ends soon after an alert.
  */
 import { Contract, Fanout, Inbox, Tool } from "@toolscope/core"
@@ -38,9 +39,9 @@ const writes = new Map([
 
 const Stored = Tool.make("stored", { contract: Contract.request(), handler: () => Effect.void })
 
-const Job = Program.make("Job", { input: Schema.Void })
+const Job = Program.make("Job", { input: Schema.String })
 
-const code = Effect.fnUntraced(function* (_: void, id: string) {
+const code = Effect.fnUntraced(function* (id: string) {
   // a stop replays a job only as far as it has stored something
   if (id === "deadly" && mode !== "stopped") yield* Fanout.call(Stored)
   if (id === "deadly" && mode !== "mended") yield* die
@@ -50,7 +51,10 @@ const code = Effect.fnUntraced(function* (_: void, id: string) {
 
 const hasAlerted = Latch.makeUnsafe()
 
+const killingLayer = Layer.effectDiscard(mode === "mended" ? Effect.void : die)
+
 const live = Job.layer(code, {
+  ...(ids.includes("heavy") && { services: (id: string) => (id === "heavy" ? killingLayer : Layer.empty) }),
   inbox: {
     onPerson: ({ error, session }) => Effect.andThen(print(`alert ${session}: ${String(error)}`), hasAlerted.open)
   }
@@ -58,7 +62,7 @@ const live = Job.layer(code, {
 
 const main = Effect.gen(function* () {
   const { log } = yield* Runner.Runner
-  for (const id of ids) if ((yield* Job.status(id)) === undefined) yield* Job.start(id, undefined)
+  for (const id of ids) if ((yield* Job.status(id)) === undefined) yield* Job.start(id, id)
   if (mode === "killed") yield* Effect.delay(die, "2 seconds")
   if (mode === "crowded") return yield* Effect.andThen(hasAlerted.await, Effect.sleep("2 seconds"))
   if (mode === "stopped") yield* Effect.forEach(ids, (id) => Job.stop(id))

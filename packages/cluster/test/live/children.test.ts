@@ -273,6 +273,31 @@ describe.concurrent("a child is stopped", () => {
     }).pipe(onRunner(live))
   })
 
+  it.live.each(["parent", "grandparent"])(
+    "by the timeout of its %s, if a later yes has come during the same downtime",
+    (who) =>
+      Effect.gen(function* () {
+        const file = yield* newFile
+        const card = who === "parent" ? "order/card" : "middle/card"
+        const { charges, live } = makeShop((input, id) =>
+          id === "middle"
+            ? pay(input, id)
+            : Effect.timeoutOrElse(who === "parent" ? pay(input, id) : Effect.orDie(Order.run("middle", input)), {
+                duration: "10 seconds",
+                orElse: () => Effect.succeed("invoice")
+              })
+        )
+        yield* onRunner(live, file)(awaitLink)
+        yield* Effect.andThen(Effect.sleep("10 seconds"), onRunner(Layer.empty, file)(approve(card)))
+        yield* Effect.gen(function* () {
+          assert.strictEqual(yield* Order.runToEnd("order", "ask"), "invoice")
+          yield* Effect.ignore(Card.runToEnd(card, "ask"))
+          assert.deepStrictEqual(charges, [])
+        }).pipe(onRunner(live, file))
+      }),
+    60_000
+  )
+
   it.live("by a timeout inside a composite tool", () => {
     const { charges, live } = makeShop((input, id) =>
       Effect.flatMap(Effect.context<Runner.Runner>(), (runner) => {

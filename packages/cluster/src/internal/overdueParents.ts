@@ -27,7 +27,9 @@ interface Ancestor {
   readonly hasWoken: boolean
 }
 
-export type Ancestors = Cache.Cache<string, Ancestor, LogError>
+export type Ancestors = Cache.Cache<string, Ancestor>
+
+const unreadable: Ancestor = { parents: [], dueAt: Infinity, hasWoken: false }
 
 const listParentIds = ({ records }: StoredJob): ReadonlyArray<string> => listParents(records).map(({ job }) => job)
 
@@ -39,14 +41,18 @@ const toAncestor = (job: StoredJob): Ancestor => {
   return { parents, dueAt, hasWoken: findRestTick(job.ticks) === undefined }
 }
 
-/** A parent of many children has a long log, so they share a read of it. */
+/** A parent of many children has a long log, so they share a read of it. One that cannot be read holds up no child. */
 export const makeAncestors = (log: SqlLog.SqlLog): Effect.Effect<Ancestors> =>
-  Cache.make({ capacity: 1_000, timeToLive: pauseMillis / 2, lookup: (id) => Effect.map(readJob(log, id), toAncestor) })
+  Cache.make({
+    capacity: 1_000,
+    timeToLive: pauseMillis / 2,
+    lookup: (id) => Effect.match(readJob(log, id), { onSuccess: toAncestor, onFailure: () => unreadable })
+  })
 
 const listDueAncestors = Effect.fnUntraced(function* (
   ancestors: Ancestors,
   child: StoredJob
-): Effect.fn.Return<ReadonlyArray<Ancestor>, LogError, Runner> {
+): Effect.fn.Return<ReadonlyArray<Ancestor>, never, Runner> {
   const withRealClock = Effect.provideService(Clock.Clock, Context.get((yield* Runner).cluster, Clock.Clock))
   const due: Array<Ancestor> = []
   // a set also visits what is added to it meanwhile

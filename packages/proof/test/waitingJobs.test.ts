@@ -27,6 +27,11 @@ it.each([
   assert.deepStrictEqual(await sweep(parse(text), seed), { stories: 8, faults: [] })
 })
 
+it("a kill after a nested job's outage, and after the stop of the branches beside it, stores no failure for good", async () => {
+  const program = parse("seq(signal:80,all(nested(flaky),all(approve:60,signal:20)))")
+  assert.deepStrictEqual((await sweep(program, 130)).faults, [])
+})
+
 describe("the judge catches a log that", () => {
   const omitting =
     (field: string) =>

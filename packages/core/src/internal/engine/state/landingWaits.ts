@@ -1,3 +1,5 @@
+import type * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import type { WaitedFor } from "../../../Format.ts"
 
 interface Wait {
@@ -14,6 +16,18 @@ export class LandingWaits {
   /** In an outermost run: for how many milliseconds some undo in its tree has waited, or is going to. */
   undoMillis = 0
   private undosWaitUntil = -Infinity
+  private nextTick: Latch.Latch | undefined
+
+  /** A tick may decide the call that waits, which then needs no answer. */
+  awaitTick(): Effect.Effect<void> {
+    return (this.nextTick ??= Latch.makeUnsafe()).await
+  }
+
+  announceTick(): void {
+    const { nextTick } = this
+    this.nextTick = undefined
+    nextTick?.openUnsafe()
+  }
 
   /** Returns the function that ends this wait. */
   begin(call: number, tool: string, now: number): (now: number) => void {

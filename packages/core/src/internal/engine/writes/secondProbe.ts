@@ -69,7 +69,10 @@ export const askUntilLanded = Effect.fnUntraced(function* (
   const remainingMillis = () => Math.ceil(landsAt - live.engine.activeMillis())
   const wait = Effect.gen(function* () {
     while (remainingMillis() > 0 && isAnswerWanted(live, attempt))
-      yield* sleepOn(live, Math.min(remainingMillis(), pollMillisOf(live)))
+      yield* Effect.raceFirst(
+        sleepOn(live, Math.min(remainingMillis(), pollMillisOf(live))),
+        live.landingWaits!.awaitTick()
+      )
   })
   const until = nowOf(live) + Math.max(0, remainingMillis())
   yield* whileDelayed(live, spec, { before: "probe", key, tool: spec.tool.name, until }, wait)

@@ -2,7 +2,7 @@
  * A replay that cannot go on fails as `Diverged`, which it does not store. One that is only slow continues.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Fanout, type Log, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, type Log, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -59,6 +59,16 @@ describe.each(["job", "step", "composite"] as const)("the replay of a %s", (owne
     })
     assert.deepStrictEqual([value, warnings], [["scan", "first"], []])
   })
+})
+
+it("a job diverges if its answer waits behind an overdue sleep that a deploy has removed", async () => {
+  const shop = makeShop()
+  const Ask = Tool.make("ask", { contract: Contract.request(), approval: "always", handler: () => Effect.void })
+  const run = (work: Work) => shop.inProcess(Session.resumable(work, "job"))
+  await run(Effect.raceFirst(Effect.sleep("10 seconds"), Effect.andThen(io(1_000), shop.kill)))
+  const { error: suspension } = await run(Fanout.call(Ask))
+  await shop.inProcess(Effect.andThen(io(60_000), Session.answer(shop.memory, "job", suspension.questions[0].id, true)))
+  assert.match((await run(Fanout.call(Ask))).error.message, /differs from its log.*a sleep or timeout/)
 })
 
 it.each(["job", "composite"] as const)(

@@ -8,6 +8,7 @@ import { SqlClient } from "effect/sql"
 import { afterAll } from "vitest"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { Program, Runner } from "../../src/index.ts"
+import { newFile } from "./files.ts"
 
 const postgres = await startPostgres()
 afterAll(() => postgres[Symbol.asyncDispose]())
@@ -87,6 +88,38 @@ it.live.each([
     assert.deepStrictEqual([shipped, yield* Ship.status("order-1")], [[2], undefined])
   }).pipe(withShop(runner(), database(), shipped))
 })
+
+it.live("joins the transaction of an application whose log has a schema of its own", () => {
+  const [url, shipped] = [postgres.newDatabase(), [] as Array<number>]
+  postgres.query(url, "CREATE SCHEMA jobs; CREATE TABLE orders (id integer)")
+  return Effect.gen(function* () {
+    const sql = yield* SqlClient.SqlClient
+    const place = (order: number) =>
+      Effect.andThen(Ship.start(`order-${order}`, order), sql`INSERT INTO orders VALUES (${order})`)
+    const before = yield* sql`SHOW search_path`
+    yield* Effect.ignore(sql.withTransaction(Effect.andThen(place(1), Effect.fail("out of stock"))))
+    yield* Effect.andThen(
+      sql.withTransaction(Effect.andThen(place(2), place(3))),
+      Effect.forEach(["order-2", "order-3"], awaitShipment)
+    )
+    assert.deepStrictEqual([shipped.toSorted(), yield* Ship.status("order-1")], [[2, 3], undefined])
+    assert.deepStrictEqual(
+      [yield* sql`SELECT id FROM orders`.values, yield* sql`SHOW search_path`],
+      [[[2], [3]], before]
+    )
+  }).pipe(withShop(Runner.postgres(`${url}&options=--search_path%3Djobs`), onPostgres(url), shipped))
+})
+
+it.live("refuses a stop at once in a transaction that locks the SQLite file of the log", () =>
+  Effect.flatMap(newFile, (filename) =>
+    Effect.gen(function* () {
+      const sql = yield* SqlClient.SqlClient
+      const cancel = Effect.andThen(sql`CREATE TABLE cancelled (id integer)`, Ship.stop("order-1"))
+      assert.include(yield* defectOf(sql.withTransaction(cancel)), "sql.afterCommit")
+      assert.isFalse(yield* Ship.stop("order-1"))
+    }).pipe(withShop(Runner.sqlite(filename), SqliteClient.layer({ filename }), []))
+  )
+)
 
 it.live("refuses a signal in a transaction, whose rows its job might not see, and sends it after the commit", () => {
   const url = postgres.newDatabase()

@@ -4,7 +4,10 @@
  * - **The id is the time**, so an alarm that rings twice starts no second job.
  * - **An alarm covers every time until now.** `ClusterCron` sets the next one from the present, and would skip those between.
  */
+import { recordWait } from "@toolscope/core/internal/shared/inbox"
 import { logError, logWarning } from "@toolscope/core/internal/shared/mistakes"
+import { readLastRestore } from "@toolscope/core/internal/shared/runners"
+import type { LogError } from "@toolscope/core/Log"
 import * as Clock from "effect/Clock"
 import * as ClusterCron from "effect/cluster/ClusterCron"
 import * as Entity from "effect/cluster/Entity"
@@ -18,11 +21,15 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
-import type { ProgramError } from "../ProgramError.ts"
 import { Runner } from "../Runner.ts"
+import { prepareAndCheck, start } from "./caller.ts"
+import { type Definition, keeperOf } from "./definition.ts"
+import { admitRequest } from "./firstRequest.ts"
 import { checkIds } from "./ids.ts"
 import { untilReachable } from "./inJob.ts"
+import { retryWhileLost } from "./send.ts"
 import { IsClientOnly, Served } from "./served.ts"
+import { findRequest } from "./storedJob.ts"
 
 interface Input<I> {
   /** Makes the input of the job for a time. Use nothing but that time, because another runner may ask again. */
@@ -71,15 +78,31 @@ const parseCron = (expression: string, timeZone: string): Result.Result<Cron.Cro
 
 const idOf = (name: string, millis: number): string => `${name}/${new Date(millis).toISOString().replace(".000", "")}`
 
-export const layerSchedule = <I>(
-  program: string,
-  start: (id: string, input: I) => Effect.Effect<void, ProgramError, Runner>,
+const leaveToPerson = (program: string, id: string, why: string): Effect.Effect<unknown, LogError, Runner> =>
+  Runner.use(({ log }) =>
+    recordWait({ keeper: keeperOf(program), log, session: id, tryFor: 0 }, { _tag: "Defect", why })
+  )
+
+const mayHaveRunMessage =
+  "its time lies before a restore of the log, so it may have run after the backup. Compare it with your own records, and retry it only if it has not"
+
+/** Stores the input of a time that a restored log may have forgotten, and runs nothing. */
+const storeForPerson = Effect.fnUntraced(function* <I, A, E>(definition: Definition<I, A, E>, id: string, input: I) {
+  const { arrival, job, request } = yield* prepareAndCheck(definition, id, input)
+  if (findRequest(job) !== undefined) return
+  // first, or a runner that starts would continue this job
+  yield* leaveToPerson(definition.name, id, mayHaveRunMessage)
+  yield* admitRequest(definition, job, request, arrival)
+})
+
+export const layerSchedule = <I, A, E>(
+  definition: Definition<I, A, E>,
   expression: string,
   options: Partial<Input<I>> & Pick<ScheduleOptions<void>, "name" | "timeZone"> = {}
 ): Layer.Layer<never, never, Runner> =>
   Layer.unwrap(
     Effect.gen(function* () {
-      const { input, name = program, timeZone = "UTC" } = options
+      const { input, name = definition.name, timeZone = "UTC" } = options
       const refuse = (why: string) => Effect.die(new RangeError(`the schedule "${name}" cannot start: ${why}`))
       const runner = yield* Runner
       const { cluster } = runner
@@ -97,15 +120,24 @@ export const layerSchedule = <I>(
         () => Effect.sync(() => schedules.delete(name))
       )
 
-      const startAt = (millis: number) =>
-        Effect.suspend(() =>
-          untilReachable(start(idOf(name, millis), input?.(DateTime.makeZonedUnsafe(millis, { timeZone })) as I))
-        ).pipe(
-          Effect.catchDefect(Effect.fail),
-          Effect.catch((error) =>
-            logError(`toolscope: the schedule "${name}" has not started ${idOf(name, millis)}: ${String(error)}`)
+      const startAt = (millis: number) => {
+        const id = idOf(name, millis)
+        const startOrStore = Effect.gen(function* () {
+          const jobInput = input?.(DateTime.makeZonedUnsafe(millis, { timeZone })) as I
+          const mayHaveRun = millis <= (yield* readLastRestore(runner.log))
+          yield* mayHaveRun ? storeForPerson(definition, id, jobInput) : start(definition, id, jobInput)
+        })
+        const tellPerson = (defect: unknown) =>
+          Effect.andThen(
+            runner.log.incarnation(id),
+            leaveToPerson(definition.name, id, `the schedule "${name}" has not started it: ${String(defect)}`)
           )
+        return untilReachable(retryWhileLost(id, startOrStore)).pipe(
+          Effect.tapDefect(tellPerson),
+          Effect.catchDefect(Effect.fail),
+          Effect.catch((error) => logError(`toolscope: the schedule "${name}" has not started ${id}: ${String(error)}`))
         )
+      }
 
       const startDueJobs = Effect.gen(function* () {
         const alarm = DateTime.toEpochMillis(yield* ClusterCron.CurrentScheduledTime)

@@ -1,13 +1,17 @@
 /** `Program.schedule` on one runner. `service.test.ts` has several. */
 import { assert, it } from "@effect/vitest"
+import { Inbox, Log } from "@toolscope/core"
+import { markRestore, readLastRestore } from "@toolscope/core/internal/shared/runners"
 import * as Cron from "effect/Cron"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
-import { Program } from "../../src/index.ts"
+import { readFileSync } from "node:fs"
+import { Program, Runner } from "../../src/index.ts"
 import { findFirstTime } from "../../src/internal/schedule.ts"
-import { onRunner, until } from "./checkout.ts"
+import { awaitStatus, makeAlerts, onRunner, until } from "./checkout.ts"
 import { newFile } from "./files.ts"
 
 const Tick = Program.make("Tick", { input: Schema.Int })
@@ -31,6 +35,58 @@ it.live("skips no time of a quick schedule on SQLite, also across a restart, and
     )
   })
 )
+
+it.live.each([{}, { key: () => "tick" }])(
+  "after a restore, leaves the times that may have run to a person, with %o",
+  (limits) =>
+    Effect.gen(function* () {
+      const [file, times] = [yield* newFile, [] as Array<number>]
+      const { alerts, onPerson } = makeAlerts()
+      const Limited = Program.make("Tick", { input: Schema.Int, ...limits })
+      const layers = Layer.merge(
+        Limited.layer((time) => Effect.sync(() => void times.push(time)), { inbox: { onPerson } }),
+        Limited.schedule("*/2 * * * * *", { input: DateTime.toEpochMillis })
+      )
+      yield* until(() => times.length > 0).pipe(onRunner(layers, file))
+      yield* Effect.sleep("5 seconds")
+      yield* Runner.Runner.use(({ log }) => markRestore(log)).pipe(onRunner(Layer.empty, file))
+      const [restoredAt, earlierCount] = [Date.now(), times.length]
+      yield* Effect.gen(function* () {
+        yield* until(() => alerts.length >= 2 && times.length >= earlierCount + 3)
+        assert.isAbove(Math.min(...times.slice(earlierCount)), restoredAt - 1_000)
+        const { error, id, session } = alerts[0]!
+        assert.include(String(error), "may have run after the backup")
+        assert.propertyVal(yield* Limited.status(session), "_tag", "AwaitsOperator")
+        yield* Inbox.close((yield* Runner.Runner).log, alerts[1]!.id, "kept")
+        yield* awaitStatus(Limited, alerts[1]!.session, "Failed")
+        yield* Inbox.retry((yield* Runner.Runner).log, id)
+        yield* until(() => times.includes(Date.parse(session.slice("Tick/".length))))
+      }).pipe(onRunner(layers, file))
+    })
+)
+
+it.effect("reads the time of a restore that 0.14.0 has stored", () =>
+  Effect.gen(function* () {
+    const { mail, mailbox } = JSON.parse(
+      readFileSync(new URL("../golden/0.14.0/restore.json", import.meta.url), "utf8")
+    )
+    const log = Log.memory()
+    yield* log.post(mailbox, mail)
+    assert.strictEqual(yield* readLastRestore(log), 1_799_500_000_000)
+  })
+)
+
+it.live("tells a person if it cannot make the input of a time", () => {
+  const { alerts, onPerson } = makeAlerts()
+  const layers = Layer.merge(
+    Tick.layer(() => Effect.void, { inbox: { onPerson } }),
+    Tick.schedule("* * * * * *", { input: () => 0.5 })
+  )
+  return Effect.gen(function* () {
+    yield* until(() => alerts.length > 0)
+    assert.match(String(alerts[0]!.error), /the schedule "Tick" has not started it: .*integer/)
+  }).pipe(onRunner(layers), Effect.provide(Logger.layer([])))
+})
 
 it.each([
   ["a time that is punctual", "0 3 * * *", "01-09T03:00", "01-09T03:00", "01-09T03:00"],

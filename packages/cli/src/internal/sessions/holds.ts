@@ -5,6 +5,7 @@ import type { Log } from "@toolscope/core"
 import { chatOf, readControlMailbox, unfinishedCallsIn } from "@toolscope/core/internal/shared/chats"
 import { storeOf } from "@toolscope/core/internal/shared/store"
 import { readOpenLooseEnds } from "@toolscope/core/internal/shared/inbox"
+import { markRestore } from "@toolscope/core/internal/shared/runners"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import type { ReleaseFlags } from "../args/sessionsArguments.ts"
@@ -36,6 +37,8 @@ export const holdUnfinished = Effect.fnUntraced(function* (
   options: string
 ): Effect.fn.Return<Printed, Log.LogError> {
   const { hold, requested } = storeOf(log).holds!
+  // for schedules, whose forgotten jobs have no session to hold
+  yield* markRestore(log)
   const holdAll = (ids: ReadonlyArray<string>) => Effect.forEach(new Set([...ids, ...ids.map(chatOf)]), hold)
   // a stop may leave its message unread in a background call that has ended
   yield* holdAll((yield* requested).filter((id) => chatOf(id) === id))

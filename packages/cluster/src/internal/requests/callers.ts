@@ -59,7 +59,7 @@ export class Callers {
     if (caller !== undefined) Deferred.doneUnsafe(caller.outcome, Exit.succeed({ _tag: "Answered", reply }))
   }
 
-  /** Call this only after all jobs have left. A parent would store the interruption of its wait as a defect. */
+  /** Call this only after all jobs have left. A parent would only ask again. */
   interruptAll(): void {
     for (const { outcome } of this.waiting.values()) Deferred.doneUnsafe(outcome, Exit.interrupt())
   }

@@ -59,7 +59,7 @@ const rewrites: ReadonlyArray<readonly [module: RegExp, from: RegExp, to: string
     `(${recorder}.ofEffect("$1", options), $&)`
   ],
   [
-    /\/node_modules\/ai\/dist\/test[^.]*\.js$/,
+    /\/node_modules\/(ai|@ai-sdk\/core)\/dist\/test[^.]*\.js$/,
     /this\.(doGenerate|doStream) = async \(options\) => \{/g,
     `$& ${recorder}.ofAiSdk("$1", options);`
   ]

@@ -4,7 +4,7 @@
  * - A **guard** is code in front of a tool, such as a rate limit or a lock. It holds the attempt back until it lets it
  *   **reach** the tool. Meanwhile it may **park** the attempt, which then waits without its concurrency permits.
  * - The **gate** (`commit`) wraps one request of a handler, so that the engine knows whether that write was sent.
- * - The **fence** (`mayPass`) is the check whether the attempt was stopped. Guards and the gate both ask it.
+ * - The **fence** (`isFenceOpen`) is the check whether the attempt was stopped. Guards and the gate both ask it.
  *
  * A tool and its run may come from two copies of this package, so the members of `Running` must keep their names.
  */
@@ -118,7 +118,7 @@ export interface Running extends Attempt {
   /** Whether a log stores this attempt. */
   readonly isStored: boolean
   /** Whether the attempt may still start its handler or a write. A stop closes this *fence*. */
-  readonly mayPass: () => boolean
+  readonly isFenceOpen: () => boolean
   /** The services with which the handler began. */
   readonly services: Services
   /** Applies `change` to the services of the run, and then adds those of the attempt. */
@@ -129,7 +129,7 @@ export interface Running extends Attempt {
 }
 
 /** Avoids `instanceof`, because the tool and the run may come from two copies of this package. */
-const isRunning = (attempt: Attempt): attempt is Running => "mayPass" in attempt
+const isRunning = (attempt: Attempt): attempt is Running => "isFenceOpen" in attempt
 
 /** The attempt that a fiber runs for. */
 const findRunningAttempt = (fiber: Fiber.Fiber<unknown, unknown>): Running | undefined => {
@@ -217,7 +217,7 @@ const runBehindGuard =
         }
         const runTool = Effect.suspend((): AnyEffect => {
           if (isReached) return Effect.die(new Error("the guard ran reach a second time: run it once per attempt"))
-          if (attempt !== undefined && !attempt.mayPass()) return Effect.interrupt
+          if (attempt !== undefined && !attempt.isFenceOpen()) return Effect.interrupt
           leaveGuard()
           isReached = true
           // This guard may hold something for which other attempts wait, such as a lock. A later guard must then not

@@ -220,7 +220,7 @@ export class EarlyReadRun implements EarlyReadObserver, Adoptable<Caller> {
       Effect.flatMap(Deferred.await(this.runClosed), () => {
         if (!this.mustRunAgain) return Effect.andThen(awaitForwardedTimeout, forwardAnswer)
         this.chargeAndQuarantine()
-        if (!caller.mayPass()) return Effect.interrupt
+        if (!caller.isFenceOpen()) return Effect.interrupt
         restartTimeouts(caller.live, callingAttempt)
         return restore(handler)
       })

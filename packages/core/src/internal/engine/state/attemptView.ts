@@ -101,8 +101,8 @@ export class AttemptView<Caller extends Running & { readonly callingAttempt: Sta
   refuseOldKey(): ReturnType<Running["refuseOldKey"]> {
     return this[callerKey].refuseOldKey()
   }
-  mayPass(): boolean {
-    return this[callerKey].mayPass()
+  isFenceOpen(): boolean {
+    return this[callerKey].isFenceOpen()
   }
   parking(keepsPermits: boolean): ReturnType<Running["parking"]> {
     return this[callerKey].parking(keepsPermits)

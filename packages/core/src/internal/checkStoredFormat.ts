@@ -15,7 +15,7 @@ import type { PartResult } from "./job/replay/storedInputs.ts"
 import type { WorkRow } from "./log/chats/workRows.ts"
 import type { End as ClaimEnd, Entry as ClaimEntry } from "./log/duplicates/claimRecords.ts"
 import type { WriteRow } from "./log/duplicates/writeIndex.ts"
-import type { StoredInput, Part, SavedCommitValue, SavedEnd, SavedOpening, Tick } from "./log/encode.ts"
+import type { StoredInput, RunEvents, SavedCommitValue, SavedEnd, SavedOpening, Tick } from "./log/encode.ts"
 import type { SavedError } from "./log/errors.ts"
 import type { Row as InboxRow } from "./log/inbox/inboxIndex.ts"
 import type { RecordValues as Records } from "./log/inbox/records.ts"
@@ -87,7 +87,7 @@ type EncodedInput<Kind = StoredInput["kind"]> = Kind extends keyof InputValues
   : Replace<StoredInput, { kind: Kind }>
 
 /** Events and openings have their own lines below. */
-type EncodedPart = Replace<Part, { events: ReadonlyArray<Events.Event>; opened: Openings.Opening }>
+type EncodedPart = Replace<RunEvents, { events: ReadonlyArray<Events.Event>; opened: Openings.Opening }>
 
 /** `withFormatStamps` adds the format. */
 type EncodedTick = Replace<

@@ -13,7 +13,7 @@ import {
   decodeEvent,
   type Event,
   type Note,
-  type Part,
+  type RunEvents,
   type Run
 } from "@toolscope/core/internal/shared/storedRuns"
 import type { Json } from "effect/Schema"
@@ -21,8 +21,8 @@ import { damaged, NotImportable, type SavedCall, type SavedEffect, type Snapshot
 import { makeStubRun, namesOf, type Opened } from "./opening.ts"
 
 /** A part of the run, and the deadlines whose time runs until the next part. */
-export interface TimedPart {
-  readonly part: Part
+export interface TimedRunEvents {
+  readonly part: RunEvents
   readonly runningDeadlines: ReadonlyArray<number>
 }
 
@@ -50,7 +50,7 @@ const factOf = ({ adopted: _, answered, order, ...fact }: SavedEffect) => ({
 const actsAtStart = ({ contract }: SavedCall): boolean => contract.effect !== "none" && contract.commit !== "marked"
 
 export class EventWriter {
-  readonly parts: Array<TimedPart> = []
+  readonly parts: Array<TimedRunEvents> = []
   readonly run: Run
   private readonly snapshot: Snapshot
   private readonly calls: ReadonlyMap<number, Call>

@@ -1,7 +1,7 @@
 /**
  * Makes the ticks of a session from a snapshot, or from the state of an agent.
  */
-import { type Part, Places, type Tick } from "@toolscope/core/internal/shared/storedRuns"
+import { type RunEvents, Places, type Tick } from "@toolscope/core/internal/shared/storedRuns"
 import * as Arr from "effect/Array"
 import type { Json } from "effect/Schema"
 import { findAges } from "./ages.ts"
@@ -10,7 +10,7 @@ import { type AgentState, damaged, type Message, type Snapshot } from "./format.
 import { namesOf, openingOf, type Placement } from "./opening.ts"
 
 interface AgedPart {
-  readonly part: Part
+  readonly part: RunEvents
   readonly age: number
 }
 

@@ -10,7 +10,7 @@ import type { Json } from "effect/Schema"
 import type { InboxClosing, InboxEntry } from "../../Format.ts"
 import { InboxError, UnknownEntry } from "../../InboxError.ts"
 import type { Log, LogError } from "../../Log.ts"
-import { encodePart, type Part, type Tick } from "../log/encode.ts"
+import { encodeRunEvents, type RunEvents, type Tick } from "../log/encode.ts"
 import { givenUpFormat } from "../log/format.ts"
 import { readParents, tellParents } from "../job/signals/parents.ts"
 import { stopChildJobs } from "../job/stopJob.ts"
@@ -44,17 +44,17 @@ const cutOffWriteOrder = 2 ** 40
 const encodeUndoRequest = (
   { call, effect, storedRun: { run } }: PendingWrite,
   position: number
-): ReadonlyArray<Part> => {
+): ReadonlyArray<RunEvents> => {
   const node = call.spec.index
   // After a handover, only the caller may have stored the effect. Then store it for this call first.
   const isStored = call.history.ownEffects.some(({ order }) => order === effect.order)
   const order = effect.order >= 0 ? effect.order : cutOffWriteOrder + position
-  const failedUndo = encodePart(run, [
+  const failedUndo = encodeRunEvents(run, [
     { type: "effect", node, attempt: call.attempts, order, state: "compensationFailed", error: jobAbandonedReason }
   ])
   return isStored
     ? [failedUndo]
-    : [encodePart(run, [{ type: "undoingOrphan", node, effect: { ...effect, order } }]), failedUndo]
+    : [encodeRunEvents(run, [{ type: "undoingOrphan", node, effect: { ...effect, order } }]), failedUndo]
 }
 
 const makeClosingTick = (entry: InboxEntry, { lastTick, pendingWrites }: Unfinished, closed: InboxClosing): Tick => {

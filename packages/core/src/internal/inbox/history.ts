@@ -12,7 +12,13 @@ import type { Log, LogError } from "../../Log.ts"
 import { outermostPlaceIn } from "../log/encode.ts"
 import { eventsOf, mayLeaveLooseEnd } from "../log/inbox/signs.ts"
 import { idempotencyKeyOf } from "../plan/node.ts"
-import { History, listCallChain, type StoredCall, type StoredRun, type TimedPart } from "../job/read/storedCalls.ts"
+import {
+  History,
+  listCallChain,
+  type StoredCall,
+  type StoredRun,
+  type TimedRunEvents
+} from "../job/read/storedCalls.ts"
 import { AdoptedEffects, mayBeInEffect, type KnownEffect } from "../run/effects.ts"
 import type { Event, Note } from "../run/event.ts"
 import { runningAsUnknown, type CallFacts } from "../run/facts.ts"
@@ -28,7 +34,7 @@ export interface LooseEnd extends StoredCall {
   readonly kind: InboxEntryKind
   readonly effect: KnownEffect
   /** The tick from which the write was in doubt, or should have been undone. */
-  readonly since: Pick<TimedPart, "seq" | "time">
+  readonly since: Pick<TimedRunEvents, "seq" | "time">
   /** When the write got its entry. For an undo without an end, this is its time limit, which may not have come yet. */
   readonly at: number
   /** Present if the write was kept for a final call that does not count after all, and says why: see `finals.ts`. */
@@ -134,9 +140,9 @@ export const needsLateUndo = (storedCall: StoredCall): boolean =>
 type NodeEvent = Extract<Event | Note, { readonly node: number }>
 
 /** The events of each call of a run, in order. Indexed once, because a run may have thousands of entries. */
-const eventIndexes = new WeakMap<StoredRun, ReadonlyMap<number, ReadonlyArray<readonly [NodeEvent, TimedPart]>>>()
+const eventIndexes = new WeakMap<StoredRun, ReadonlyMap<number, ReadonlyArray<readonly [NodeEvent, TimedRunEvents]>>>()
 
-export const eventsOfCall = ({ call, storedRun }: StoredCall): ReadonlyArray<readonly [NodeEvent, TimedPart]> => {
+export const eventsOfCall = ({ call, storedRun }: StoredCall): ReadonlyArray<readonly [NodeEvent, TimedRunEvents]> => {
   if (!eventIndexes.has(storedRun)) {
     const nodeEvents = storedRun.parts.flatMap((part) =>
       eventsOf(part).flatMap((event) => ("node" in event ? [[event, part] as const] : []))
@@ -150,7 +156,7 @@ export const eventsOfCall = ({ call, storedRun }: StoredCall): ReadonlyArray<rea
 }
 
 /** The tick that ended the call, or else the nearest call around it. */
-const findEndTick = (storedCall: StoredCall): TimedPart =>
+const findEndTick = (storedCall: StoredCall): TimedRunEvents =>
   listCallChain(storedCall)
     .flatMap((chainCall) =>
       chainCall === storedCall && !hasEnded(chainCall.call) ? [] : eventsOfCall(chainCall).toReversed()

@@ -6,7 +6,7 @@
  * - **Stored before anything else.** If the job catches it and continues, its next tick or nested job stores them first.
  */
 import { isPause } from "../engine/job/state/places.ts"
-import type { Part } from "../log/encode.ts"
+import type { RunEvents } from "../log/encode.ts"
 import { eventsOf } from "../log/inbox/signs.ts"
 
 interface Hold {
@@ -29,7 +29,7 @@ export class HeldPauseEnds {
   }
 
   /** Holds a tick that only ends interrupted pauses, or only stores the order of those ends. Stores any other, after the held ones. */
-  offer(parts: ReadonlyArray<Part>, storesOrder: boolean, write: () => void): void {
+  offer(parts: ReadonlyArray<RunEvents>, storesOrder: boolean, write: () => void): void {
     const { hold } = this
     if (hold === undefined) return write()
     for (const part of parts)

@@ -1,7 +1,7 @@
 /** Reads the retries of a job from its ticks. `job/retry/` decides when one is stored. */
 import type { Json } from "effect/Schema"
 import { omitUndefined } from "../data/json/json.ts"
-import type { KeptTick, Part, Tick } from "./encode.ts"
+import type { KeptTick, RunEvents, Tick } from "./encode.ts"
 import { asTicks } from "./ticks.ts"
 
 /** Whether the job's next run begins with a retry. */
@@ -29,7 +29,7 @@ export const listRetries = (ticks: ReadonlyArray<Json>): ReadonlyArray<StoredRet
   )
 
 /** Whether this part of a kept tick stays too. */
-export const isKept = ({ run }: Part, { without = [] }: KeptTick): boolean => !without.includes(run)
+export const isKept = ({ run }: RunEvents, { without = [] }: KeptTick): boolean => !without.includes(run)
 
 /** Empties the ticks that a retry has set aside. Every log applies this to what it has read, and the stored rows never change. */
 export const applyRetries = (stored: ReadonlyArray<Json>): ReadonlyArray<Json> => {

@@ -1,7 +1,7 @@
 /** Lets the command write the ticks of a run that it has not run, by applying events to stubs of its tools. */
 export { Places } from "../engine/job/state/places.ts"
 export { rebuildRunBeforeEvents } from "../job/read/readLog.ts"
-export { decodeEvent, decodeOpening, type Part, type Tick } from "../log/encode.ts"
+export { decodeEvent, decodeOpening, type RunEvents, type Tick } from "../log/encode.ts"
 export { withFormatStamps } from "../log/format.ts"
 export { encodeCompiledPlan } from "../plan/encode.ts"
 export { requiredApprovalPrompt } from "../run/approvalRule.ts"

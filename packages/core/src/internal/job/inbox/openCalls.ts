@@ -1,11 +1,11 @@
 /** A wait for held calls lasts until its job has got past them, whatever progress their siblings make. */
-import type { Part, Tick } from "../../log/encode.ts"
+import type { RunEvents, Tick } from "../../log/encode.ts"
 import type { OpenCall } from "../../log/inbox/records.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { hasOnlyContinuedCalls, progressIn } from "../progress.ts"
 
 /** Whether the call has ended in this part, or its handler has got further. */
-export const getsPast = (part: Part, { node, place }: OpenCall): boolean =>
+export const getsPast = (part: RunEvents, { node, place }: OpenCall): boolean =>
   part.run === place &&
   eventsOf(part).some((event) => {
     if (!("node" in event) || event.node !== node) return false

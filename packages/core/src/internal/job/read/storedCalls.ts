@@ -1,20 +1,20 @@
 /** Replays the stored runs of a session without its code or tools, and links each run to the call that has begun it. */
-import { decodeOpening, type DecodedOpening, type Part, type Tick } from "../../log/encode.ts"
+import { decodeOpening, type DecodedOpening, type RunEvents, type Tick } from "../../log/encode.ts"
 import { parseCallerOf } from "../../plan/node.ts"
 import type { Instant } from "../../run/event.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import type { Run } from "../../run/runState.ts"
 import { userIn } from "../duplicates/otherSessions.ts"
-import { replayPart } from "../recovery/recovery.ts"
+import { replayRunEvents } from "../recovery/recovery.ts"
 import { rebuildRunBeforeEvents } from "./readLog.ts"
 
 /** The events of one run in one tick, with the time and the sequence number of that tick. */
-export type TimedPart = Part & Instant & { readonly seq: number }
+export type TimedRunEvents = RunEvents & Instant & { readonly seq: number }
 
 export interface StoredRun {
   readonly run: Run
   readonly opened: DecodedOpening
-  readonly parts: ReadonlyArray<TimedPart>
+  readonly parts: ReadonlyArray<TimedRunEvents>
   /** The call whose handler began the run. `tries` numbers the attempt that did so, without repetitions after a crash. */
   readonly caller: (StoredCall & { readonly tries: number }) | undefined
   /** Returns the node of a call by its path. */
@@ -36,7 +36,7 @@ export const storedCallAt = (storedRun: StoredRun, node: number): StoredCall => 
 /** The stored runs of a session. Each is replayed on first use, with stub tools and with its secrets unmasked. */
 export class History {
   /** By place: the stored events of that run, tick by tick. */
-  readonly parts = new Map<string, Array<TimedPart>>()
+  readonly parts = new Map<string, Array<TimedRunEvents>>()
   /** The owner of the chat. */
   readonly user: string | undefined
   /** Distinguishes the session from another one with the same id, such as one that was deleted. */
@@ -61,7 +61,7 @@ export class History {
     const parts = this.parts.get(place)!
     const opened = decodeOpening(parts[0]!.opened!)
     const run = rebuildRunBeforeEvents(opened, opened.plan)
-    for (const part of parts) replayPart(run, part)
+    for (const part of parts) replayRunEvents(run, part)
     const callerRef = parseCallerOf(opened.opening)
     const parent = callerRef && this.at(callerRef.place)
     const caller = parent && { ...storedCallAt(parent, parent.nodeOf(callerRef.call)), tries: callerRef.tries }

@@ -14,7 +14,7 @@ import * as Predicate from "effect/Predicate"
 import type { Json } from "effect/Schema"
 import { isSameJson } from "../../data/json/json.ts"
 import type { AdaptedPlan, ChangedPlansHost } from "../../engine/job/state/changedPlansHost.ts"
-import type { PastPart, Tick } from "../../log/encode.ts"
+import type { PastRunEvents, Tick } from "../../log/encode.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { encodeCompiledPlan } from "../../plan/encode.ts"
 import { childKeyByPolicy, type CompiledPlan, type Node } from "../../plan/node.ts"
@@ -43,12 +43,12 @@ const listRewordings = (stored: unknown, current: unknown): ReadonlyArray<Reword
   return ofFields.every(Predicate.isNotUndefined) ? ofFields.flat() : undefined
 }
 
-const listQuestions = (parts: ReadonlyArray<PastPart>): ReadonlyArray<Question> =>
+const listQuestions = (parts: ReadonlyArray<PastRunEvents>): ReadonlyArray<Question> =>
   parts
     .flatMap(eventsOf)
     .flatMap((event) => (event.type === "question" && event.question.kind === "question" ? event.question : []))
 
-const hasEnded = (parts: ReadonlyArray<PastPart>): boolean =>
+const hasEnded = (parts: ReadonlyArray<PastRunEvents>): boolean =>
   parts.flatMap(eventsOf).some((event) => event.type === "ended" && event.result !== "retry")
 
 const hasWrite = ({ parts }: Tick): boolean =>
@@ -95,7 +95,7 @@ export class ChangedPlans implements ChangedPlansHost {
     return hasMoved ? movedTextAdvice : undefined
   }
 
-  adapt(plan: Node, compiled: CompiledPlan, storedPlan: Json, parts: ReadonlyArray<PastPart>): AdaptedPlan {
+  adapt(plan: Node, compiled: CompiledPlan, storedPlan: Json, parts: ReadonlyArray<PastRunEvents>): AdaptedPlan {
     const [current, stored] = [encodeCompiledPlan(compiled).json as Fields, storedPlan as Fields]
     const onlyAsks = plan.policy === "call" && plan.tool.contract.effect === "none"
     const isSame = isSameJson(current, stored)
@@ -127,7 +127,7 @@ export class ChangedPlans implements ChangedPlansHost {
   private asksAgain(
     stored: Fields,
     current: Fields,
-    parts: ReadonlyArray<PastPart>,
+    parts: ReadonlyArray<PastRunEvents>,
     questions: ReadonlyArray<Question>
   ): boolean {
     const rewordings = stored["call"] === current["call"] ? listRewordings(stored, current) : undefined
@@ -140,7 +140,7 @@ export class ChangedPlans implements ChangedPlansHost {
   /** After a roll-back, the plan is the stored one again, although its answer belongs to the words of the other release. */
   private wasAskedInOtherWords(
     stored: Fields,
-    parts: ReadonlyArray<PastPart>,
+    parts: ReadonlyArray<PastRunEvents>,
     questions: ReadonlyArray<Question>
   ): boolean {
     const [first, last] = [questions[0], questions.at(-1)]

@@ -6,7 +6,7 @@
 import * as Decision from "../../decision/decision.ts"
 import { isPause } from "../../engine/job/state/places.ts"
 import { placeOfKey } from "../../engine/job/state/replayOrder.ts"
-import type { Part, ReplayPosition, Tick } from "../../log/encode.ts"
+import type { RunEvents, ReplayPosition, Tick } from "../../log/encode.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { noParent } from "../../plan/node.ts"
 import type { Event, Note, Over } from "../../run/event.ts"
@@ -41,7 +41,7 @@ export const mayWrite = ({ spec: { contract } }: CallFacts): boolean =>
 
 export const wasStopped = ({ stop }: CallFacts): boolean => stop !== undefined && stop.timeout === undefined
 
-export const endsSleep = (part: Part): boolean =>
+export const endsSleep = (part: RunEvents): boolean =>
   isPause({ place: part.run }) && eventsOf(part).some((event) => event.type === "ended" && event.result === "success")
 
 const hasSucceeded = ({ run }: StoredRun): boolean => Decision.decision(run.decisionState, rootNode) === "succeeded"
@@ -111,7 +111,7 @@ export class Failures {
     const lastBegunAt = this.ticks.findLastIndex(({ parts }) =>
       parts.some(({ opened, run }) => opened && places.has(run))
     )
-    const isInterruption = (part: Part): boolean => places.has(part.run) && isInterruptionByJob(part)
+    const isInterruption = (part: RunEvents): boolean => places.has(part.run) && isInterruptionByJob(part)
     // the first tick is never set aside
     return this.ticks.slice(Math.max(1, this.firstSeq, lastBegunAt)).find(({ parts }) => parts.some(isInterruption))
       ?.seq

@@ -12,7 +12,7 @@ import * as Result from "effect/Result"
 import * as Contract from "../../../Contract.ts"
 import * as ContractRules from "../../data/contractRules.ts"
 import { isPause } from "../../engine/job/state/places.ts"
-import type { KeptTick, Part, Tick } from "../../log/encode.ts"
+import type { KeptTick, RunEvents, Tick } from "../../log/encode.ts"
 import type { InboxRecords } from "../../log/inbox/records.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { isKept } from "../../log/retries.ts"
@@ -20,7 +20,7 @@ import type { EffectFact, Event, Note } from "../../run/event.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { entryId } from "../../run/looseEnds.ts"
 import { History, type StoredCall, storedCallAt } from "../read/storedCalls.ts"
-import { replayPart } from "../recovery/recovery.ts"
+import { replayRunEvents } from "../recovery/recovery.ts"
 import { endsSleep, type Failures, isAboutQuestion, isEnd, isFailedCommit, mayWrite, wasStopped } from "./failures.ts"
 import { listUnawareTicks } from "./unawareTicks.ts"
 
@@ -42,7 +42,7 @@ interface Cut {
 
 export interface SetAside extends Cut {
   /** The parts for the tick of the retry. */
-  readonly parts: ReadonlyArray<Part>
+  readonly parts: ReadonlyArray<RunEvents>
   /** The weakest grounds of any write in those ticks. */
   readonly grounds: Grounds
   /** Whether a write may be sent again, here or in a nested job. */
@@ -77,7 +77,7 @@ export const planSetAside = (context: RetryContext, from: number): Result.Result
   })
 
 /** Whether this part of the tick `seq` is set aside. */
-const isSetAside = ({ from, keeps }: Cut, seq: number, part: Part): boolean =>
+const isSetAside = ({ from, keeps }: Cut, seq: number, part: RunEvents): boolean =>
   seq >= from && !keeps.some((kept) => kept.seq === seq && isKept(part, kept))
 
 /** The log up to the last tick that stays. */
@@ -115,7 +115,7 @@ const findFailedCommit = ({ firstSeq }: Failures, { call, storedRun }: LateCall)
   if (call.end?._tag === "success") return undefined
   const isOfLastAttempt = (event: Event | Note): boolean =>
     event.type === "effect" && event.node === call.spec.index && event.attempt === call.attempts
-  const hasFailedCommit = (part: Part) =>
+  const hasFailedCommit = (part: RunEvents) =>
     eventsOf(part).some((event) => isOfLastAttempt(event) && isFailedCommit(event))
   return storedRun.parts.find((part) => part.seq >= firstSeq && hasFailedCommit(part))?.seq
 }
@@ -278,14 +278,16 @@ const judgeFailedWrite = (
  * Returns one part for each event. Returns `undefined` if one of those events would start another call, because only a
  * running job can check that call first.
  */
-const encodeKept = (remaining: ReadonlyArray<Tick>, kept: ReadonlyArray<Kept>): Array<Part> | undefined => {
+const encodeKept = (remaining: ReadonlyArray<Tick>, kept: ReadonlyArray<Kept>): Array<RunEvents> | undefined => {
   const earlier = new History(remaining)
   const { age, time } = remaining.at(-1) ?? { age: 0, time: 0 }
   const parts = kept.flatMap(({ events, late }) =>
-    events.map((event) => ({ run: late.storedRun.run.opening.place, events: [event], starts: [] }) as unknown as Part)
+    events.map(
+      (event) => ({ run: late.storedRun.run.opening.place, events: [event], starts: [] }) as unknown as RunEvents
+    )
   )
   const startsCall = parts.some(
-    (part) => replayPart(earlier.at(part.run).run, { ...part, age, time }).starts.length > 0
+    (part) => replayRunEvents(earlier.at(part.run).run, { ...part, age, time }).starts.length > 0
   )
   return startsCall ? undefined : parts
 }

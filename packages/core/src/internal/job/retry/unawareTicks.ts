@@ -10,7 +10,7 @@
  */
 import { isPause } from "../../engine/job/state/places.ts"
 import { isSessionWaitEndKey, placeOfKey } from "../../engine/job/state/replayOrder.ts"
-import type { KeptTick, Part, Tick } from "../../log/encode.ts"
+import type { KeptTick, RunEvents, Tick } from "../../log/encode.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { isAtOrInside } from "../../plan/node.ts"
 import type { Event, Note } from "../../run/event.ts"
@@ -20,7 +20,7 @@ const showsFailure = (event: Event | Note): boolean =>
   (isEnd(event) && event.result !== "success") || event.type === "timeout" || isFailedCommit(event)
 
 /** A pause fails whenever its timeout is no longer needed. */
-const hasFailure = (part: Part): boolean => !isPause({ place: part.run }) && eventsOf(part).some(showsFailure)
+const hasFailure = (part: RunEvents): boolean => !isPause({ place: part.run }) && eventsOf(part).some(showsFailure)
 
 /** Whether the job as a whole has done something, or has met what a retry handles in another way. */
 const concernsWholeJob = (tick: Tick): boolean =>
@@ -34,11 +34,11 @@ export const listUnawareTicks = ({ history, deliveredAt, ticks }: Failures, from
   if (ticks[from]?.parts.some(hasFailure) !== true) return unaware
   const affectedRuns = new Set<string>()
   const isInsideAffected = (place: string): boolean => [...affectedRuns].some((run) => isAtOrInside(place, run))
-  const isAffected = (part: Part): boolean =>
+  const isAffected = (part: RunEvents): boolean =>
     hasFailure(part) || isInsideAffected(part.run) || [...affectedRuns].some((run) => isAtOrInside(run, part.run))
   for (const tick of ticks.slice(from)) {
     const { parts, seq } = tick
-    const isLate = ({ run }: Part): boolean => !isPause({ place: run }) && (deliveredAt.get(run) ?? Infinity) < seq
+    const isLate = ({ run }: RunEvents): boolean => !isPause({ place: run }) && (deliveredAt.get(run) ?? Infinity) < seq
     if (concernsWholeJob(tick) || parts.some(isLate)) break
     const positions = positionsIn(tick)
     const received = positions.flatMap(({ after }) => after.map(placeOfKey)).filter((run) => affectedRuns.has(run))

@@ -1,6 +1,6 @@
 /** The engine's view of a deploy that has changed the plans of a `Program`. `job/replay/changedPlans.ts` has the rules. */
 import type { Json } from "effect/Schema"
-import type { PastPart } from "../../../log/encode.ts"
+import type { PastRunEvents } from "../../../log/encode.ts"
 import type { CompiledPlan, Node } from "../../../plan/node.ts"
 
 export type AdaptedPlan =
@@ -15,7 +15,7 @@ export type AdaptedPlan =
 export interface ChangedPlansHost {
   readonly keepsStoredWords: boolean
   /** Compares the plan of a stored run with the one in its log. */
-  adapt(plan: Node, compiled: CompiledPlan, storedPlan: Json, parts: ReadonlyArray<PastPart>): AdaptedPlan
+  adapt(plan: Node, compiled: CompiledPlan, storedPlan: Json, parts: ReadonlyArray<PastRunEvents>): AdaptedPlan
   /** Returns whether the job continues with the stored value, because the current one only rewords it. */
   acceptTexts(stored: unknown, current: unknown): boolean
   /** Says why the job must diverge, if this value has a text that an earlier place has lost in a rewording. */

@@ -22,7 +22,7 @@ export interface Failure extends StoredCall {
   /** The job's own code has given the call up after a sleep, as `Effect.timeout` does. */
   readonly isTimedOutByJob?: true
   /** The ticks at which a retry could begin, best first. */
-  readonly starts: ReadonlyArray<number>
+  readonly retryPoints: ReadonlyArray<number>
 }
 
 const rootNode = 0
@@ -99,7 +99,7 @@ export class Failures {
           if (!isEnd(event) || event.result !== "failure") return []
           const stored = storedCallAt(this.history.at(part.run), event.node)
           if (wasStopped(stored.call) || this.passesFailureOn(stored.call)) return []
-          return { ...stored, mayPass: event.mayPass, end: event, starts: this.listStarts(stored) }
+          return { ...stored, mayPass: event.mayPass, end: event, retryPoints: this.listRetryPoints(stored) }
         })
       )
     )
@@ -143,7 +143,7 @@ export class Failures {
   }
 
   /** A read continues at its first failed attempt, so that it gets all its retries again. A write continues at its last. */
-  private listStarts({ call, storedRun }: StoredCall): ReadonlyArray<number> {
+  private listRetryPoints({ call, storedRun }: StoredCall): ReadonlyArray<number> {
     const { index } = call.spec
     const showsFailure = (event: Event | Note): boolean =>
       "node" in event && event.node === index && (isEnd(event) || event.type === "timeout" || isFailedCommit(event))
@@ -158,7 +158,13 @@ export class Failures {
   private describeDeadline(storedRun: StoredRun, seq: number): Failure | undefined {
     const call = storedRun.run.calls.values().find(({ stop }) => stop?.reason.source === "deadline")
     if (call === undefined) return undefined
-    return { storedRun, call, mayPass: "later", end: undefined, starts: this.listStartsBefore(seq, storedRun) }
+    return {
+      storedRun,
+      call,
+      mayPass: "later",
+      end: undefined,
+      retryPoints: this.listRetryPointsBefore(seq, storedRun)
+    }
   }
 
   /** The log shows an `Effect.timeout` as the end of a sleep, after which the job abandons a run, and begins no other. */
@@ -169,12 +175,12 @@ export class Failures {
     const sleepEndedAt = this.ticks.findLastIndex(({ parts, seq }) => seq <= abandonedAt && parts.some(endsSleep))
     const hasBegunRunSince = this.runsOf().some((run) => firstSeqOf(run) >= sleepEndedAt)
     if (sleepEndedAt < this.firstSeq || hasBegunRunSince) return undefined
-    const starts = this.listStartsBefore(sleepEndedAt, storedRun).slice(0, 1)
-    return { storedRun, call, mayPass: undefined, end: undefined, isTimedOutByJob: true, starts }
+    const retryPoints = this.listRetryPointsBefore(sleepEndedAt, storedRun).slice(0, 1)
+    return { storedRun, call, mayPass: undefined, end: undefined, isTimedOutByJob: true, retryPoints }
   }
 
   /** A retry has the time that was left at the last tick that stays. So go back over all ticks that concern only reads. */
-  private listStartsBefore(elapsedAt: number, storedRun: StoredRun): ReadonlyArray<number> {
+  private listRetryPointsBefore(elapsedAt: number, storedRun: StoredRun): ReadonlyArray<number> {
     const lastKept = this.ticks.findLastIndex(
       (tick) => tick.seq < elapsedAt && (tick.seq === firstSeqOf(storedRun) || this.mustStay(tick))
     )

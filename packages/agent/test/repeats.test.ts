@@ -11,7 +11,7 @@ import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { inThisThread } from "../../code/test/world.ts"
 import { closeEntry, readRecords } from "../../core/src/internal/log/inbox/records.ts"
-import { entryId } from "../../core/src/internal/run/looseEnds.ts"
+import { entryId } from "../../core/src/internal/run/unsettledWrites.ts"
 import { chatIn, mortal, suspendedBy } from "./chats.ts"
 import { resultsIn } from "./support.ts"
 

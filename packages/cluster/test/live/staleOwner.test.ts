@@ -4,7 +4,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Session, Tool } from "@toolscope/core"
-import { Keeper } from "@toolscope/core/internal/shared/inbox"
+import { SessionService } from "@toolscope/core/internal/shared/inbox"
 import { findInboxIndex } from "@toolscope/core/internal/shared/runners"
 import { SqliteLog } from "@toolscope/durable"
 import { Effect, Latch, Schedule, Schema } from "effect"
@@ -56,7 +56,7 @@ describe.concurrent("a runner", () => {
             for (const { id } of yield* Session.questions(log, "job")) yield* Session.answer(log, "job", id, true)
             const runner = { quickPausesMillis: [], repeatsUndos: false, tryForMillis: 0, describeFailure: String }
             yield* Session.run(code, { id: "job", log, drain: 0, onInterrupt: "handOver" }).pipe(
-              Effect.provideService(Keeper, { session: "job", name: keeperOf("Job"), runner }),
+              Effect.provideService(SessionService, { session: "job", name: keeperOf("Job"), runner }),
               // the job is suspended until the time that the service has named
               Effect.retry({ while: (error) => error._tag === "Suspended", schedule: Schedule.spaced("1 second") }),
               Effect.raceFirst(reachedLastCall.await)

@@ -2,14 +2,14 @@
  * The chat service's worker for the inbox. Beside the work of every worker, it wakes a chat whose question has an answer,
  * and tells the model how a late undo has ended.
  *
- * A chat's *family* is its own session (the `head`) and those of its background calls. A session's `Keeper` names the
+ * A chat's *family* is its own session (the `head`) and those of its background calls. A session's `SessionService` names the
  * service that works on its inbox entries.
  *
  * An entry's `owner` is who must act on it, the runtime or a person. A chat's owner is its user.
  */
 import { type Inbox, type Log, Session, type Tool } from "@toolscope/core"
 import { defaultService, keeperOfService } from "@toolscope/core/internal/shared/chats"
-import { type Keeper, makeRounds } from "@toolscope/core/internal/shared/inbox"
+import { type SessionService, makeRounds } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import { listCallableTools } from "../loop/run/runTools.ts"
 import { backgroundKeyPrefix } from "../loop/chat/signals.ts"
@@ -32,11 +32,11 @@ const mayHaveBackgroundCalls = ({ background = [], tools }: Settings): boolean =
   background.length > 0 ||
   (Array.isArray(tools) ? withLoadedTools(tools).some(({ approver }) => approver !== undefined) : !isToolkit(tools))
 
-export const makeInboxKeeper = (
+export const makeSessionService = (
   options: Settings,
   session: string,
   user: string | undefined
-): NonNullable<typeof Keeper.Service> => ({
+): NonNullable<typeof SessionService.Service> => ({
   session,
   user,
   name: keeperNameOf(options),

@@ -4,7 +4,7 @@
 import type { Log } from "@toolscope/core"
 import { chatOf, readControlMailbox, unfinishedCallsIn } from "@toolscope/core/internal/shared/chats"
 import { storeOf } from "@toolscope/core/internal/shared/store"
-import { readOpenLooseEnds } from "@toolscope/core/internal/shared/inbox"
+import { readUnsettledWrites } from "@toolscope/core/internal/shared/inbox"
 import { markRestore } from "@toolscope/core/internal/shared/runners"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
@@ -25,7 +25,7 @@ const unfinishedOf = Effect.fnUntraced(function* (
   const { id } = session
   const calls = unfinishedCallsIn(id, yield* readControlMailbox(log, id))
   if (!isOver(yield* summaryOf(log, session))) return [id, ...calls]
-  return (yield* readOpenLooseEnds(log, id)).some(({ owner }) => owner === "runtime") ? [id, ...calls] : calls
+  return (yield* readUnsettledWrites(log, id)).some(({ owner }) => owner === "runtime") ? [id, ...calls] : calls
 })
 
 export const heldIn = (log: SqlLog.SqlLog): Effect.Effect<ReadonlyArray<string>, Log.LogError> =>

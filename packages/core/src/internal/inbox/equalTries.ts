@@ -9,16 +9,16 @@ import type { Log, LogError } from "../../Log.ts"
 import { closeEntry, readRecords, writeRecord } from "../log/inbox/records.ts"
 import { isMerged, isRaised, listEarlierTries, listLaterTries, raiseEntry, type TryEntry } from "../log/inbox/tries.ts"
 import type { Repeat } from "../plan/duplicateDecision.ts"
-import type { LooseEnd } from "./history.ts"
+import type { UnsettledWrite } from "./history.ts"
 
 /**
  * The kind under which a try is listed. A merged try becomes an `error`, which lists omit by default. Its id still
- * depends on the kind of its `LooseEnd`.
+ * depends on the kind of its `UnsettledWrite`.
  */
 export const classifyListedEntry = (
   thisTry: TryEntry,
-  { kind }: LooseEnd
-): { readonly kind: LooseEnd["kind"]; readonly why?: string } => {
+  { kind }: UnsettledWrite
+): { readonly kind: UnsettledWrite["kind"]; readonly why?: string } => {
   if (isRaised(thisTry)) return { kind: kind === "error" ? "doubt" : kind }
   if (!isMerged(thisTry)) return { kind }
   return { kind: "error", why: `entry ${thisTry.records.get("followed", thisTry.id)!.id} stands for this try too` }
@@ -28,9 +28,9 @@ export const classifyListedEntry = (
 export const wasEarlierTryAlerted = (
   log: Log,
   id: string,
-  looseEnd: LooseEnd | undefined
+  unsettledWrite: UnsettledWrite | undefined
 ): Effect.Effect<boolean, LogError> =>
-  Effect.map(listEarlierTries(log, id, looseEnd?.call.spec.repeat), (tries) =>
+  Effect.map(listEarlierTries(log, id, unsettledWrite?.call.spec.repeat), (tries) =>
     tries.some((otherTry) => isMerged(otherTry) && otherTry.records.all("told", otherTry.id).includes(null))
   )
 

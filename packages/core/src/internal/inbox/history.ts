@@ -1,5 +1,5 @@
 /**
- * Finds the loose ends of a session in its ticks, without its code or tools.
+ * Finds the unsettled writes of a session in its ticks, without its code or tools.
  *
  * - **Once, under the innermost call.** Every caller adopts the effects of its child runs, but only the call that made
  *   a write lists it.
@@ -10,7 +10,7 @@ import * as Contract from "../../Contract.ts"
 import * as Decision from "../decision/decision.ts"
 import type { Log, LogError } from "../../Log.ts"
 import { outermostPlaceIn } from "../log/encode.ts"
-import { eventsOf, mayLeaveLooseEnd } from "../log/inbox/signs.ts"
+import { eventsOf, mayLeaveUnsettledWrite } from "../log/inbox/signs.ts"
 import { idempotencyKeyOf } from "../plan/node.ts"
 import {
   History,
@@ -22,7 +22,7 @@ import {
 import { AdoptedEffects, mayBeInEffect, type KnownEffect } from "../run/effects.ts"
 import type { Event, Note } from "../run/event.ts"
 import { runningAsUnknown, type CallFacts } from "../run/facts.ts"
-import { entryKindOf, type InboxEntryKind } from "../run/looseEnds.ts"
+import { entryKindOf, type InboxEntryKind } from "../run/unsettledWrites.ts"
 import type { Run } from "../run/runState.ts"
 import * as ContractRules from "../data/contractRules.ts"
 import { storeOf } from "../log/store.ts"
@@ -30,7 +30,7 @@ import { storeOf } from "../log/store.ts"
 export * from "../job/read/storedCalls.ts"
 
 /** A stored write that needs an inbox entry: its outcome is unknown, or its undo has failed. */
-export interface LooseEnd extends StoredCall {
+export interface UnsettledWrite extends StoredCall {
   readonly kind: InboxEntryKind
   readonly effect: KnownEffect
   /** The tick from which the write was in doubt, or should have been undone. */
@@ -125,12 +125,12 @@ const longestUndoMillis = ({ storedRun: { run } }: StoredCall): number =>
  * If a scope is about to undo this write in doubt, returns the time by which that undo must have begun. The undo first
  * waits for the request to land, and then settles the doubt or gets its own entry. So an earlier alert is needless.
  */
-export const findUndoDeadline = (looseEnd: LooseEnd): number | undefined => {
-  if (looseEnd.kind !== "doubt" || !ContractRules.canUndo(looseEnd.call.spec.contract)) return undefined
-  const chain = listCallChain(looseEnd)
+export const findUndoDeadline = (unsettledWrite: UnsettledWrite): number | undefined => {
+  if (unsettledWrite.kind !== "doubt" || !ContractRules.canUndo(unsettledWrite.call.spec.contract)) return undefined
+  const chain = listCallChain(unsettledWrite)
   if (chain.some(({ storedRun }) => storedRun.run.opening.final !== undefined)) return undefined
   const undoneCall = chain.findLast((call) => isInDiscardedScope(call) || isStoppedInOpenScope(call))
-  return undoneCall && Math.ceil(looseEnd.at + longestUndoMillis(undoneCall)) + 1_000
+  return undoneCall && Math.ceil(unsettledWrite.at + longestUndoMillis(undoneCall)) + 1_000
 }
 
 /** Whether the write of a call should have been undone with its scope, and only a late undo can still reach it. */
@@ -163,12 +163,12 @@ const findEndTick = (storedCall: StoredCall): TimedRunEvents =>
     )
     .find(([{ type }]) => type === "ended" || type === "leftBehind")?.[1] ?? storedCall.storedRun.parts.at(-1)!
 
-/** Dates a loose end: by the steps of its undo if it has any, and otherwise by the end of its call. */
-const dateLooseEnd = (
+/** Dates an unsettled write: by the steps of its undo if it has any, and otherwise by the end of its call. */
+const dateUnsettledWrite = (
   storedCall: StoredCall,
   effect: KnownEffect,
   kind: InboxEntryKind
-): Pick<LooseEnd, "at" | "since"> => {
+): Pick<UnsettledWrite, "at" | "since"> => {
   const undoSteps = listCallChain(storedCall).flatMap((chainCall) =>
     eventsOfCall(chainCall).flatMap(([event, part]) => {
       const isUndoStep =
@@ -188,10 +188,10 @@ const dateLooseEnd = (
 }
 
 /**
- * The loose ends in one outermost run and its child runs. `runs` must be in the order in which they began. Requests
- * with the same tool and idempotency key are one write, and give at most one loose end.
+ * The unsettled writes in one outermost run and its child runs. `runs` must be in the order in which they began. Requests
+ * with the same tool and idempotency key are one write, and give at most one unsettled write.
  */
-const findLooseEndsInTree = (runs: ReadonlyArray<StoredRun>): ReadonlyArray<LooseEnd> => {
+const findUnsettledWritesInTree = (runs: ReadonlyArray<StoredRun>): ReadonlyArray<UnsettledWrite> => {
   const writes = runs.flatMap((storedRun) =>
     listCallsOfRun(storedRun).flatMap((storedCall) =>
       listOwnEffects(storedCall).map((effect) => ({ ...storedCall, effect }))
@@ -207,22 +207,22 @@ const findLooseEndsInTree = (runs: ReadonlyArray<StoredRun>): ReadonlyArray<Loos
     const wasMissedByProbe = latest.call.history.fates?.[latest.effect.ordinal] === "unseen"
     // The probe may have run before the write landed. A quiet `error` entry makes the runtime probe once more.
     if (merged.list.length === 0 && wasMissedByProbe && isCallOver(latest))
-      return [{ ...latest, kind: "error" as const, ...dateLooseEnd(latest, latest.effect, "error") }]
+      return [{ ...latest, kind: "error" as const, ...dateUnsettledWrite(latest, latest.effect, "error") }]
     const countedRequest = requests.findLast(({ effect }) => effect.order === merged.list[0]?.order)
     if (countedRequest === undefined || (!isCallOver(countedRequest) && !isUndoBegun(countedRequest.effect))) return []
     const kind = entryKindOf(countedRequest.call, countedRequest.effect, needsLateUndo(countedRequest))
-    const times = kind && dateLooseEnd(countedRequest, countedRequest.effect, kind)
+    const times = kind && dateUnsettledWrite(countedRequest, countedRequest.effect, kind)
     return kind === undefined || times === undefined || times.at === Infinity
       ? []
       : [{ ...countedRequest, kind, ...times }]
   })
 }
 
-export const findLooseEnds = (history: History): ReadonlyArray<LooseEnd> => {
+export const findUnsettledWrites = (history: History): ReadonlyArray<UnsettledWrite> => {
   const runsByOutermost = Map.groupBy(history.parts, ([, parts]) => outermostPlaceIn(parts[0]!.opened!))
   return [...runsByOutermost.values()].flatMap((runs) =>
-    runs.some(([, parts]) => parts.some((part) => eventsOf(part).some(mayLeaveLooseEnd)))
-      ? findLooseEndsInTree(runs.map(([place]) => history.at(place)))
+    runs.some(([, parts]) => parts.some((part) => eventsOf(part).some(mayLeaveUnsettledWrite)))
+      ? findUnsettledWritesInTree(runs.map(([place]) => history.at(place)))
       : []
   )
 }

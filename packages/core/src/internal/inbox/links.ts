@@ -39,9 +39,11 @@ const listEntriesWarnedOf = Effect.fnUntraced(function* (log: Log, { question, s
  * and the closed ones of the 24 hours after the entry.
  */
 const listApprovalsWarningOf = Effect.fnUntraced(function* (log: Log, { at, id, session }: InboxEntry) {
-  const looseEnd = (yield* readInboxExcerpt(log, session)).items.find(({ entry }) => entry.id === id)?.looseEnd
-  if (looseEnd === undefined) return []
-  const tools = listCallChain(looseEnd).map(({ call }) => call.spec.tool.name)
+  const unsettledWrite = (yield* readInboxExcerpt(log, session)).items.find(
+    ({ entry }) => entry.id === id
+  )?.unsettledWrite
+  if (unsettledWrite === undefined) return []
+  const tools = listCallChain(unsettledWrite).map(({ call }) => call.spec.tool.name)
   const mayMention = ({ question, tool }: InboxEntry): boolean => tools.includes(tool) && mayHaveWarning(question!)
   const index = yield* openRefreshedIndex(log, undefined)
   const approvalsByRange = yield* Effect.forEach(

@@ -8,7 +8,14 @@
 import * as Decision from "../decision/decision.ts"
 import type { InboxEntry } from "../../Format.ts"
 import type { KnownEffect } from "../run/effects.ts"
-import { listCallChain, listOwnEffects, type History, isCallOver, type LooseEnd, type StoredCall } from "./history.ts"
+import {
+  listCallChain,
+  listOwnEffects,
+  type History,
+  isCallOver,
+  type UnsettledWrite,
+  type StoredCall
+} from "./history.ts"
 import { listEffectsInFlight } from "./cutOff.ts"
 import { findFinalRun, listCalls } from "./finals.ts"
 
@@ -18,7 +25,7 @@ export interface PendingWrite extends StoredCall {
 
 export interface ListedEntry {
   readonly entry: InboxEntry
-  readonly looseEnd?: LooseEnd
+  readonly unsettledWrite?: UnsettledWrite
 }
 
 const mayRemain = ({ isRefused, state }: KnownEffect): boolean =>
@@ -45,7 +52,7 @@ const listUnaccountedWrites = (
 ): ReadonlyArray<PendingWrite> => {
   const accountedEntriesByCall = Map.groupBy(
     otherEntries.filter(({ entry }) => entry.kind === "undo" || entry.closed?.as === "notHappened"),
-    ({ looseEnd }) => looseEnd?.call
+    ({ unsettledWrite }) => unsettledWrite?.call
   )
   const isAccountedFor = ({ call, effect }: PendingWrite): boolean =>
     accountedEntriesByCall.get(call)?.some(({ entry }) => entry.key === effect.key) === true

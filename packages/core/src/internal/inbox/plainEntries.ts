@@ -22,8 +22,8 @@ export interface PlainEntry {
   readonly repeat: Repeat | undefined
 }
 
-const isOpenAndPlain = ({ entry: { closed, kind, review }, looseEnd }: Item): boolean =>
-  looseEnd !== undefined && (kind === "doubt" || kind === "error") && (closed ?? review) === undefined
+const isOpenAndPlain = ({ entry: { closed, kind, review }, unsettledWrite }: Item): boolean =>
+  unsettledWrite !== undefined && (kind === "doubt" || kind === "error") && (closed ?? review) === undefined
 
 /** Keeps no history, so that the results of the job can be freed. */
 export class PlainEntries {
@@ -36,9 +36,9 @@ export class PlainEntries {
     this.version = version
     const plainItems = wait === undefined ? items.filter(isOpenAndPlain) : []
     this.byId = new Map(
-      plainItems.map(({ entry, looseEnd }) => [
+      plainItems.map(({ entry, unsettledWrite }) => [
         entry.id,
-        { entry: toPublicEntry(entry), repeat: looseEnd?.call.spec.repeat }
+        { entry: toPublicEntry(entry), repeat: unsettledWrite?.call.spec.repeat }
       ])
     )
   }

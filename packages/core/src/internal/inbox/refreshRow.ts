@@ -25,18 +25,18 @@ const dependsOnOtherSessions = ({ entry }: Row): boolean =>
 const judgeNeed = Effect.fnUntraced(function* (
   log: Log,
   snapshot: SessionSnapshot,
-  { entry, looseEnd, personAt }: Item,
+  { entry, unsettledWrite, personAt }: Item,
   now: number
 ): Effect.fn.Return<Need | BlockedByFinal, LogError> {
   if (isStrandedWrite(entry)) {
-    const needByHeirs = yield* judgeNeedByHeirs(log, entry.session, snapshot, looseEnd!)
+    const needByHeirs = yield* judgeNeedByHeirs(log, entry.session, snapshot, unsettledWrite!)
     return needByHeirs === "unneeded"
-      ? yield* judgeNeedByLoneFinals(log, entry.session, snapshot.history, looseEnd!)
+      ? yield* judgeNeedByLoneFinals(log, entry.session, snapshot.history, unsettledWrite!)
       : needByHeirs
   }
   // An undo that is in flight cannot be cancelled, so it is too late to keep the write.
   if (snapshot.records.isUndoing(entry.tool, undefined, now)) return "unneeded"
-  return yield* judgeNeedByLateFinals(log, snapshot.history, looseEnd!, { isOwnedByPerson: personAt <= now, now })
+  return yield* judgeNeedByLateFinals(log, snapshot.history, unsettledWrite!, { isOwnedByPerson: personAt <= now, now })
 })
 
 /** Closes an entry as kept ("Storing is optional"). */
@@ -68,7 +68,7 @@ export const refreshInboxRow = Effect.fnUntraced(function* (log: Log, row: Row):
   if (item === undefined) return row
   if (item.entry.closed !== undefined) return item
   if (review === "doubled") {
-    const error = yield* describeDoubled(log, session, snapshot.history, item.looseEnd!)
+    const error = yield* describeDoubled(log, session, snapshot.history, item.unsettledWrite!)
     return error === undefined ? yield* closeAsKept(log, row, now) : { ...row, entry: { ...row.entry, error } }
   }
   const need = yield* judgeNeed(log, snapshot, item, now)

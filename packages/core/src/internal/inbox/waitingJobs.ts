@@ -14,13 +14,13 @@ import { omitUndefined } from "../data/json/json.ts"
 import { findHandBack } from "../job/inbox/waits.ts"
 import { neverMillis, overdueAfterMillis, type Row } from "../log/inbox/inboxIndex.ts"
 import type { InboxRecords, Wait, WriteWait } from "../log/inbox/records.ts"
-import { callId } from "../run/looseEnds.ts"
+import { callId } from "../run/unsettledWrites.ts"
 import { findJsonSchemaIssues } from "../tool/approvalAnswer.ts"
 import { listCalls } from "./finals.ts"
-import type { History, LooseEnd, StoredCall } from "./history.ts"
+import type { History, UnsettledWrite, StoredCall } from "./history.ts"
 import { firstAlertName, isStuckJob } from "./unfinished.ts"
 
-type Item = Row & { readonly pendingNotification?: string; readonly looseEnd?: LooseEnd }
+type Item = Row & { readonly pendingNotification?: string; readonly unsettledWrite?: UnsettledWrite }
 
 export interface WaitingJob {
   readonly session: string
@@ -72,9 +72,9 @@ export const withEarlierWaits = <I extends Item>(
   if (ofDoubts.length === 0) return items
   const errorsByKey = new Map(ofDoubts.flatMap(({ write }) => (write.hasHappened ? [] : [[write.key, write.why]])))
   const withError = (item: I): I => {
-    if (item.looseEnd === undefined) return item
+    if (item.unsettledWrite === undefined) return item
     const { key, kind } = item.entry
-    const error = item.looseEnd.call.lastError
+    const error = item.unsettledWrite.call.lastError
     const lacksError = error === undefined || (isCallError(error) && error.reason._tag === "ProcessEnded")
     const why = kind === "doubt" && lacksError ? errorsByKey.get(key) : undefined
     return why === undefined ? item : { ...item, entry: { ...item.entry, error: why } }

@@ -51,7 +51,7 @@ export interface Repeat {
     readonly hasBorrowed?: true
     /** The call made no write, and received the result of another call. */
     readonly isShared?: true
-    /** Present if a person may yet remove the shared write (`job/duplicates/loans.ts`). */
+    /** Present if a person may yet remove the shared write (`job/duplicates/sharedWrites.ts`). */
     readonly lender?: Lender
   }
   /** The earlier calls that this one repeats as a whole, as the prefixes of the places inside them. */

@@ -4,7 +4,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
-import { type JobRunner, JobWaits, Keeper, recordWait } from "../../../src/internal/shared/inbox.ts"
+import { type JobRunner, JobWaits, SessionService, recordWait } from "../../../src/internal/shared/inbox.ts"
 import { pass } from "../../inbox/support.ts"
 
 /**
@@ -87,7 +87,7 @@ export const makeRunner = (log: Log.Log = Log.memory(), tryFor = 3_600_000, sett
     }
     const session = Session.run(job, { id, log, ifRunning: "takeOver" })
     const fiber = yield* Effect.forkDetach(
-      Effect.provideService(session, Keeper, { session: id, name: "shop", runner })
+      Effect.provideService(session, SessionService, { session: id, name: "shop", runner })
     )
     for (let steps = 0; fiber.pollUnsafe() === undefined; steps++) {
       if (!isAlive()) return "crashed"

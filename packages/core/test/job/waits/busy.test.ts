@@ -4,7 +4,7 @@ import { Contract, Fanout, Inbox, type Log, Session, Tool } from "@toolscope/cor
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Schema from "effect/Schema"
-import { Keeper, startWorker } from "../../../src/internal/shared/inbox.ts"
+import { SessionService, startWorker } from "../../../src/internal/shared/inbox.ts"
 import { pass } from "../../inbox/support.ts"
 import { type Fault, makeBank, makeRunner, Status, withQuickTries } from "./bank.ts"
 
@@ -27,7 +27,7 @@ const startBusy = Effect.fnUntraced(function* (log: Log.Log, job: Job, sibling?:
     concurrency: 2
   })
   const runner = { ...withQuickTries, repeatsUndos: false, tryForMillis: 3_600_000, describeFailure: String }
-  const session = Effect.provideService(Session.run(both, { id: "job", log }), Keeper, {
+  const session = Effect.provideService(Session.run(both, { id: "job", log }), SessionService, {
     session: "job",
     name: "shop",
     runner

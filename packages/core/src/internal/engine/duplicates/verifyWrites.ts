@@ -20,7 +20,7 @@ import {
 import type { Match } from "../../duplicates/situation.ts"
 import { landsWithinMillisOf } from "../../duplicates/writes.ts"
 import type { CallFacts } from "../../run/facts.ts"
-import { entryIdOfDoubt } from "../../run/looseEnds.ts"
+import { entryIdOfDoubt } from "../../run/unsettledWrites.ts"
 import type { LiveRun } from "../state/liveRun.ts"
 import { type EarlierWrite, readLastSentAt } from "./quietSince.ts"
 

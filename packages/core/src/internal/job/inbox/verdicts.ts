@@ -14,7 +14,7 @@ import type { LiveRun } from "../../engine/state/liveRun.ts"
 import { type FoundResult, readFoundResult, restoreFoundResult } from "../../log/inbox/foundResults.ts"
 import type { InboxRecords, WriteWait } from "../../log/inbox/records.ts"
 import type { CallFacts } from "../../run/facts.ts"
-import { callId, entryId, shortHash } from "../../run/looseEnds.ts"
+import { callId, entryId, shortHash } from "../../run/unsettledWrites.ts"
 import type { SuccessEnd } from "../../run/outcomeRules.ts"
 import { findHandBack, findLastWait } from "./waits.ts"
 

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import type { Log, LogError } from "../../../Log.ts"
 import type { Question } from "../../../Question.ts"
-import { shortHash } from "../../run/looseEnds.ts"
+import { shortHash } from "../../run/unsettledWrites.ts"
 import { type InboxRecords, readRecords, type Rejection, writeRecord } from "./records.ts"
 
 export const entryIdOfQuestion = (session: string, { askedAt, id }: Pick<Question, "askedAt" | "id">): string =>

@@ -1,5 +1,5 @@
 /** Reads the records of work that a service could not do. `inbox/stalls.ts` makes their entries. */
-import { shortHash } from "../../run/looseEnds.ts"
+import { shortHash } from "../../run/unsettledWrites.ts"
 import type { InboxRecords, Stall } from "./records.ts"
 
 /** A stall, with the id of its entry. */

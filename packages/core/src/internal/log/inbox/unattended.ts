@@ -7,7 +7,7 @@ import { memoize } from "effect/Function"
 import type { Log } from "../../../Log.ts"
 import { warnOnce } from "../../data/mistakes.ts"
 import type { Doubt } from "../../plan/duplicateDecision.ts"
-import { entryIdOfDoubt } from "../../run/looseEnds.ts"
+import { entryIdOfDoubt } from "../../run/unsettledWrites.ts"
 
 /** The sessions that a worker covers: those of this keeper (the service that runs them) whose ids have this prefix. */
 interface WorkerCoverage {

@@ -1,5 +1,5 @@
 /**
- * A job's part in the index of writes (`log/duplicates/writeIndex.ts`). `Marks` owns the marks that its next tick will carry,
+ * A job's part in the index of writes (`log/duplicates/writeIndex.ts`). `JobWriteIndex` owns the marks that its next tick will carry,
  * and the calls for which it stores heartbeats.
  *
  * A call has one row for each hash under which others may look for it. The row is `troubled` while it may be unknown
@@ -23,7 +23,7 @@ import type { PendingCall } from "../../duplicates/sameness.ts"
 import { mayBlockDuplicates, canonicalParamsOf } from "../../duplicates/writes.ts"
 import { mayBeInEffect } from "../../run/effects.ts"
 import type { CallFacts } from "../../run/facts.ts"
-import { callId, shortHash } from "../../run/looseEnds.ts"
+import { callId, shortHash } from "../../run/unsettledWrites.ts"
 import type { Run } from "../../run/runState.ts"
 import { isUnrelatedRow, readOtherSession } from "./otherSessions.ts"
 import { RequestBarrier } from "../replay/requestBarrier.ts"
@@ -59,7 +59,7 @@ export interface SessionOwners {
   readonly isTurn: boolean
 }
 
-export class Marks implements WriteIndexHost {
+export class JobWriteIndex implements WriteIndexHost {
   readonly user: string | undefined
   readonly conversation: string | undefined
   /** Whether the session is a stored turn of a named conversation. */

@@ -71,7 +71,7 @@ export const entryIdOfDoubt = (doubt: Doubt): string =>
 export const callId = (session: string, place: string, node: number): string => shortHash(session, place, node)
 
 /** The entries for a call's own effects, as far as the call knows. A caller may undo those effects later. */
-export const looseEndsOf = (
+export const unsettledWritesOf = (
   call: Pick<CallFacts, "history">
 ): ReadonlyArray<{ readonly key: string; readonly kind: InboxEntryKind }> =>
   call.history.ownEffects.flatMap((effect) => {

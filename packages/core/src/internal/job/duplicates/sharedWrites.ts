@@ -1,7 +1,7 @@
 /**
- * A **loan** arises when a call under `once` shares the result of an earlier write, the **lender**, that a person may
- * yet remove: that write only stayed because the final call of its atomic scope may have happened. `Loans` owns the
- * loans of one session, and confirms them before that session's own final call, which the log then records as the heir
+ * A write is shared when a call under `once` shares the result of an earlier write, the **lender**, that a person may
+ * yet remove: that write only stayed because the final call of its atomic scope may have happened. `SharedWrites` owns the
+ * shared writes of one session, and confirms them before that session's own final call, which the log then records as the heir
  * of the write.
  *
  * - **One sees the other.** The final call records itself as an heir, and then looks for a closing. A closing claims its entry,
@@ -16,18 +16,18 @@ import { type Heir, readRecords, writeRecord } from "../../log/inbox/records.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { isAtOrInside } from "../../plan/node.ts"
 import type { Lender } from "../../plan/duplicateDecision.ts"
-import { callId, shortHash } from "../../run/looseEnds.ts"
+import { callId, shortHash } from "../../run/unsettledWrites.ts"
 import { listActiveClaims, judgeActiveClaims } from "./claims.ts"
 
-export interface Loan extends Lender {
+export interface SharedWrite extends Lender {
   readonly mailbox: string
   /** The run whose call has shared the write. */
   readonly place: string
 }
 
-const confirmLoan = Effect.fnUntraced(function* (
+const confirmSharedWrite = Effect.fnUntraced(function* (
   log: Log,
-  { call, mailbox, session }: Loan,
+  { call, mailbox, session }: SharedWrite,
   heir: Heir
 ): Effect.fn.Return<boolean, LogError> {
   yield* writeRecord(log, session, ["heir", call, shortHash(heir.session, heir.salt, heir.place)], heir)
@@ -45,8 +45,8 @@ const confirmLoan = Effect.fnUntraced(function* (
     : endOfDeletedSession.isPartial !== true
 })
 
-export class Loans {
-  readonly all: Array<Loan> = []
+export class SharedWrites {
+  readonly all: Array<SharedWrite> = []
 
   constructor(ticks: ReadonlyArray<{ readonly parts: ReadonlyArray<RunEvents> }>) {
     for (const { parts } of ticks) this.add(parts)
@@ -60,11 +60,11 @@ export class Loans {
       }
   }
 
-  /** Finds out whether all loans in the runs at these places still stand. Absent if they have none. */
+  /** Finds out whether all sharedWrites in the runs at these places still stand. Absent if they have none. */
   confirm(log: Log, places: ReadonlyArray<string>, heir: Heir): Effect.Effect<boolean, LogError> | undefined {
-    const loansInRuns = this.all.filter((loan) => places.some((place) => isAtOrInside(loan.place, place)))
-    if (loansInRuns.length === 0) return undefined
-    const answers = Effect.forEach(loansInRuns, (loan) => confirmLoan(log, loan, heir))
+    const sharedInRuns = this.all.filter((shared) => places.some((place) => isAtOrInside(shared.place, place)))
+    if (sharedInRuns.length === 0) return undefined
+    const answers = Effect.forEach(sharedInRuns, (shared) => confirmSharedWrite(log, shared, heir))
     return Effect.map(answers, (confirmations) => confirmations.every(Boolean))
   }
 }

@@ -21,7 +21,7 @@ export type Asked = (typeof kinds)[number]
 const codes = Object.fromEntries(kinds.map((kind, i) => [kind, i])) as { readonly [K in Asked]: number }
 
 const isStart = (order: number): boolean => order >> 16 === codes.start || order >> 16 === codes.resume
-const isPause = (order: number): boolean => order >> 16 >= codes.pause
+const isStoredSleep = (order: number): boolean => order >> 16 >= codes.pause
 const isUndo = (order: number): boolean => order >> 16 === codes.undo
 const isQueued = (order: number): boolean => order >> 16 === codes.queued
 const isStop = (order: number): boolean => order >> 16 === codes.stop || order >> 16 === codes.drop
@@ -42,7 +42,7 @@ export class Orders {
   isInOrder(): boolean {
     let rank = 0
     for (const order of this.list) {
-      const own = isPause(order) ? 3 : isStart(order) ? 2 : isUndo(order) ? 1 : 0
+      const own = isStoredSleep(order) ? 3 : isStart(order) ? 2 : isUndo(order) ? 1 : 0
       if (own < rank) return false
       rank = own
     }

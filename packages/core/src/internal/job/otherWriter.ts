@@ -16,7 +16,7 @@ import type { LogSnapshot } from "./replay/bookmarks.ts"
 
 const pollMillis = { first: 25, max: 500 }
 
-/** The other process does not follow the application's clock, and the clock of a job around this one would store the pause. */
+/** The other process does not follow the application's clock, and the clock of a job around this one would store the sleep. */
 const sleepInRealTime = (millis: number): Effect.Effect<void> =>
   Effect.provideService(Effect.sleep(millis), Clock.Clock, Clock.Clock.defaultValue())
 

@@ -80,7 +80,7 @@ export const recoverOrphan = (live: LiveRun, call: CallFacts): void => {
   })
 }
 
-/** Whether the handler has asked a question, or begun a child run or a pause. */
+/** Whether the handler has asked a question, or begun a child run or a stored sleep. */
 const mayHaveBeenSuspended = ({ engine, run }: LiveRun, { history, spec }: CallFacts): boolean =>
   [...history.questions.values()].some(({ kind }) => kind !== "approval") ||
   engine.job!.history.placesInside(run.opening, spec).length > 0

@@ -4,7 +4,7 @@
  * A call fails *by itself* unless somebody has stopped it, or it only passes on the failure of its last child run.
  */
 import * as Decision from "../../decision/decision.ts"
-import { isPause } from "../../engine/job/state/places.ts"
+import { isStoredSleep } from "../../engine/job/state/places.ts"
 import { placeOfKey } from "../../engine/job/state/replayOrder.ts"
 import type { RunEvents, ReplayPosition, Tick } from "../../log/encode.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
@@ -42,7 +42,8 @@ export const mayWrite = ({ spec: { contract } }: CallFacts): boolean =>
 export const wasStopped = ({ stop }: CallFacts): boolean => stop !== undefined && stop.timeout === undefined
 
 export const endsSleep = (part: RunEvents): boolean =>
-  isPause({ place: part.run }) && eventsOf(part).some((event) => event.type === "ended" && event.result === "success")
+  isStoredSleep({ place: part.run }) &&
+  eventsOf(part).some((event) => event.type === "ended" && event.result === "success")
 
 const hasSucceeded = ({ run }: StoredRun): boolean => Decision.decision(run.decisionState, rootNode) === "succeeded"
 
@@ -65,7 +66,7 @@ const isOptional = ({ call, storedRun: { run } }: StoredCall): boolean => {
 export class Failures {
   readonly ticks: ReadonlyArray<Tick>
   readonly history: History
-  /** The runs without the pauses, by the call whose handler has begun them. The job's own are under `undefined`. */
+  /** The runs without the stored sleeps, by the call whose handler has begun them. The job's own are under `undefined`. */
   private readonly runsByCaller: ReadonlyMap<CallFacts | undefined, ReadonlyArray<StoredRun>>
   /** No retry begins before this tick, because the tick of an earlier retry may hold the only copy of a result. */
   readonly firstSeq: number
@@ -75,7 +76,9 @@ export class Failures {
   constructor(ticks: ReadonlyArray<Tick>) {
     this.ticks = ticks
     this.history = new History(ticks)
-    const runs = [...this.history.parts.keys()].flatMap((place) => (isPause({ place }) ? [] : this.history.at(place)))
+    const runs = [...this.history.parts.keys()].flatMap((place) =>
+      isStoredSleep({ place }) ? [] : this.history.at(place)
+    )
     this.runsByCaller = Map.groupBy(runs, ({ caller }) => caller?.call)
     this.firstSeq = 1 + ticks.findLastIndex(({ retry }) => retry !== undefined)
     for (const tick of ticks.toReversed())
@@ -93,7 +96,7 @@ export class Failures {
     return this.ticks.slice(this.firstSeq).flatMap(({ parts, seq }) =>
       parts.flatMap((part) =>
         eventsOf(part).flatMap((event): Failure | [] => {
-          if (isPause({ place: part.run })) return []
+          if (isStoredSleep({ place: part.run })) return []
           if (event.type === "deadline") return this.describeDeadline(this.history.at(part.run), seq) ?? []
           if (event.type === "abandoned") return this.describeTimeout(this.history.at(part.run), seq) ?? []
           if (!isEnd(event) || event.result !== "failure") return []

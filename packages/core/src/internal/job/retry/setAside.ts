@@ -11,7 +11,7 @@
 import * as Result from "effect/Result"
 import * as Contract from "../../../Contract.ts"
 import * as ContractRules from "../../data/contractRules.ts"
-import { isPause } from "../../engine/job/state/places.ts"
+import { isStoredSleep } from "../../engine/job/state/places.ts"
 import type { KeptTick, RunEvents, Tick } from "../../log/encode.ts"
 import type { InboxRecords } from "../../log/inbox/records.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
@@ -131,7 +131,7 @@ const listLateCalls = ({ history, ticks }: Failures, cut: Cut): Result.Result<Re
     if (input?.kind === "messages") return Result.fail("it has read a message since its failure")
     if (nested?.lastBegunAt !== undefined && nested.lastBegunAt > cut.from)
       return Result.fail("it has begun another job since its failure")
-    for (const part of parts.filter(({ run }) => !isPause({ place: run }))) {
+    for (const part of parts.filter(({ run }) => !isStoredSleep({ place: run }))) {
       const storedRun = history.at(part.run)
       const lateCallAt = (node: number): LateCall => {
         const stored = storedCallAt(storedRun, node)

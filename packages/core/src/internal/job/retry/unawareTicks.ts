@@ -8,7 +8,7 @@
  * - **An open run proves the order.** While a run has not delivered its result, every delivery to its owner is stored at
  *   once (`replayOrder.ts`). Events of a delivered run, such as an undo, may follow a delivery that the log lacks.
  */
-import { isPause } from "../../engine/job/state/places.ts"
+import { isStoredSleep } from "../../engine/job/state/places.ts"
 import { isSessionWaitEndKey, placeOfKey } from "../../engine/job/state/replayOrder.ts"
 import type { KeptTick, RunEvents, Tick } from "../../log/encode.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
@@ -19,8 +19,9 @@ import { type Failures, isEnd, isFailedCommit, positionsIn } from "./failures.ts
 const showsFailure = (event: Event | Note): boolean =>
   (isEnd(event) && event.result !== "success") || event.type === "timeout" || isFailedCommit(event)
 
-/** A pause fails whenever its timeout is no longer needed. */
-const hasFailure = (part: RunEvents): boolean => !isPause({ place: part.run }) && eventsOf(part).some(showsFailure)
+/** A stored sleep fails whenever its timeout is no longer needed. */
+const hasFailure = (part: RunEvents): boolean =>
+  !isStoredSleep({ place: part.run }) && eventsOf(part).some(showsFailure)
 
 /** Whether the job as a whole has done something, or has met what a retry handles in another way. */
 const concernsWholeJob = (tick: Tick): boolean =>
@@ -38,7 +39,8 @@ export const listUnawareTicks = ({ history, deliveredAt, ticks }: Failures, from
     hasFailure(part) || isInsideAffected(part.run) || [...affectedRuns].some((run) => isAtOrInside(run, part.run))
   for (const tick of ticks.slice(from)) {
     const { parts, seq } = tick
-    const isLate = ({ run }: RunEvents): boolean => !isPause({ place: run }) && (deliveredAt.get(run) ?? Infinity) < seq
+    const isLate = ({ run }: RunEvents): boolean =>
+      !isStoredSleep({ place: run }) && (deliveredAt.get(run) ?? Infinity) < seq
     if (concernsWholeJob(tick) || parts.some(isLate)) break
     const positions = positionsIn(tick)
     const received = positions.flatMap(({ after }) => after.map(placeOfKey)).filter((run) => affectedRuns.has(run))

@@ -3,8 +3,8 @@
  * handler would begin the timeout anew, and nothing would wake the job for it.
  *
  * - **Stored only beside a wait.** A timeout is a plain sleep until its handler, or a call inside it, waits for a signal.
- *   The time that is left then becomes a pause. So the logs of other handlers do not change.
- * - **Found by its number.** A handler that runs again continues the stored pause, even if that wait is over by then.
+ *   The time that is left then becomes a stored sleep. So the logs of other handlers do not change.
+ * - **Found by its number.** A handler that runs again continues the stored sleep, even if that wait is over by then.
  */
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"

@@ -1,6 +1,6 @@
 /**
  * Replays the sleeps that a job has stored from inside a call of another `Program`, before such calls were steps. Those
- * were the timers of the request, which a replay no longer sets. The log does not say whose a pause is, so we know them
+ * were the timers of the request, which a replay no longer sets. The log does not say whose a stored sleep is, so we know them
  * by their lengths and their sequence.
  */
 import * as Effect from "effect/Effect"
@@ -18,13 +18,13 @@ export interface Timer {
   readonly next: () => ReadonlyArray<Timer>
 }
 
-/** For each call, the timers that may come next. Parallel calls number their pauses in turns, so they share this set. */
+/** For each call, the timers that may come next. Parallel calls number their stored sleeps in turns, so they share this set. */
 const expectedTimersOf = memoize((_: RunningJob) => new Set<ReadonlyArray<Timer>>())
 
 /** Replays the next stored requests, for as long as they are expected timers. */
 const replayExpectedTimers = Effect.fnUntraced(function* (running: RunningJob, { history, replay }: Job) {
   const expected = expectedTimersOf(running)
-  for (let place = running.places.nextPausePlace; place === replay.jobOrder.nextUnreplayedRun;) {
+  for (let place = running.places.nextSleepPlace; place === replay.jobOrder.nextUnreplayedRun;) {
     const millis = history.openingOf(place)?.opening.pause
     const events = history.recordsOf(place)?.flatMap(eventsOf) ?? []
     const hasElapsed = events.some((event) => event.type === "ended" && event.result === "success")
@@ -36,12 +36,12 @@ const replayExpectedTimers = Effect.fnUntraced(function* (running: RunningJob, {
     expected.add([...timer.next()])
     const sleep = yield* Effect.forkDetach(Effect.sleep(timer.millis), { startImmediately: true })
     if (!hasElapsed) sleep.interruptUnsafe()
-    place = running.places.nextPausePlace
+    place = running.places.nextSleepPlace
   }
 })
 
 /** The call has set at most one of the `first` timers. */
-export const replayPausesOfCall = Effect.fnUntraced(function* (
+export const replaySleepsOfCall = Effect.fnUntraced(function* (
   running: RunningJob,
   job: Job,
   first: ReadonlyArray<Timer>
@@ -49,7 +49,7 @@ export const replayPausesOfCall = Effect.fnUntraced(function* (
   const choices = [...first]
   expectedTimersOf(running).add(choices)
   yield* replayExpectedTimers(running, job)
-  // a timeout around the call may have begun its own pause in between
+  // a timeout around the call may have begun its own stored sleep in between
   yield* Effect.yieldNow
   yield* replayExpectedTimers(running, job)
   expectedTimersOf(running).delete(choices)

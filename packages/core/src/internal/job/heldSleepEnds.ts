@@ -1,21 +1,21 @@
 /**
- * `HeldPauseEnds` keeps the sleeps of a job open in its log while a nested job is suspended. The nested job's `Suspended`
+ * `HeldSleepEnds` keeps the sleeps of a job open in its log while a nested job is suspended. The nested job's `Suspended`
  * interrupts a timeout around it, as any error does. If the log stored that, the timeout would begin again in each run, and never fire.
  *
  * - **Held until the job decides.** If the job ends with that `Suspended`, the held ticks are dropped, and its log looks as after a crash.
  * - **Stored before anything else.** If the job catches it and continues, its next tick or nested job stores them first.
  */
-import { isPause } from "../engine/job/state/places.ts"
+import { isStoredSleep } from "../engine/job/state/places.ts"
 import type { RunEvents } from "../log/encode.ts"
 import { eventsOf } from "../log/inbox/signs.ts"
 
 interface Hold {
-  /** The places of the pauses whose interruption is held. */
+  /** The places of the stored sleeps whose interruption is held. */
   readonly places: Set<string>
   readonly writes: Array<() => void>
 }
 
-export class HeldPauseEnds {
+export class HeldSleepEnds {
   private hold: Hold | undefined
   /** Whether the log lacks ticks that this process has applied, so that it must store no further event. */
   hasDropped = false
@@ -28,16 +28,16 @@ export class HeldPauseEnds {
     this.hold ??= { places: new Set(), writes: [] }
   }
 
-  /** Holds a tick that only ends interrupted pauses, or only stores the order of those ends. Stores any other, after the held ones. */
+  /** Holds a tick that only ends interrupted stored sleeps, or only stores the order of those ends. Stores any other, after the held ones. */
   offer(parts: ReadonlyArray<RunEvents>, storesOrder: boolean, write: () => void): void {
     const { hold } = this
     if (hold === undefined) return write()
     for (const part of parts)
-      if (isPause({ place: part.run }) && eventsOf(part).some(({ type }) => type === "abandoned"))
+      if (isStoredSleep({ place: part.run }) && eventsOf(part).some(({ type }) => type === "abandoned"))
         hold.places.add(part.run)
-    const isEndOfPause =
+    const isEndOfSleep =
       parts.length === 0 ? storesOrder && hold.places.size > 0 : parts.every(({ run }) => hold.places.has(run))
-    if (isEndOfPause) return void hold.writes.push(write)
+    if (isEndOfSleep) return void hold.writes.push(write)
     this.release()
     write()
   }

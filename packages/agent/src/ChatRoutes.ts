@@ -70,6 +70,14 @@ const makeRoutesLayer = <E, R>(protocol: () => Protocol, options: Options<E, R>)
  * `end`, the chat's `tokens`, and the number of calls that run in the `background`. A question of a handler appears as
  * a call of `toolscope_question`, which the client answers with `addToolOutput`.
  *
+ * A call without a value has the state `output-error`. If its write has happened or may have, `toolMetadata.change`
+ * is `happened` or `mayHaveHappened`, and `errorText` says so too. `toolMetadata.progress.output` has the last 4,000
+ * characters of a running call's output.
+ *
+ * A tool that runs in the browser arrives in `onToolCall`. Reply with `addToolOutput`, and let
+ * `sendAutomaticallyWhen` also accept `lastAssistantMessageIsCompleteWithToolCalls`. Such a tool counts as a write,
+ * unless its contract says that it only reads.
+ *
  * `useChat` cannot change an earlier answer. So if a new message withdraws a call's approval, or a page resumes behind a
  * call that was running, the next answer begins with a `data-background` part: `{ toolCallId, outcome, output | errorText }`.
  * That part and the call's `toolMetadata` have `withdrawn: true` if its question was withdrawn. If the user writes before the page

@@ -18,8 +18,12 @@
  * An attempt that waits or is refused has not reached its tool, so it cannot have changed anything. If it is refused, its
  * call has `Failed` with a `CallError` (`NotReached`). If it is stopped, the call is `Cancelled`. Retries count as attempts.
  *
+ * In a `pipe`, the last guard runs first. So after `Circuit.tool(…), RateLimit.tool(…)`, an attempt waits for the
+ * rate limit, and then passes the circuit breaker.
+ *
  * By default, each process has its own state. To share it, provide a `RateLimiterStore` of Effect to the fan-out:
  * `Runner.layerRateLimits` or `SqlRateLimiter.layerStore` for the log's database, or `RateLimiter.layerStoreRedis()`. The processes then share the pauses too.
+ * Each attempt waits for up to two round trips to that store for each limit.
  *
  * @category Guard tools
  * @since 0.1.0

@@ -6,6 +6,35 @@ import type { Budget } from "@toolscope/core"
 /**
  * A budget that lives in the log. All executions, chats and processes that name the same `id` share it.
  *
+ * A quota covers agents, sub-agents, summaries, tools with a `cost`, background calls and direct calls of
+ * `LanguageModel`, including those in a chat's `instructions` and `services`. A replay is free. If a tool calls a
+ * provider's own SDK, give that tool a `cost`.
+ *
+ * | the call | is charged |
+ * | --- | --- |
+ * | ends, and reports its cost | that cost |
+ * | is rejected by the provider, or loses its connection before the first byte | nothing |
+ * | is stopped, times out, breaks off, reports no tokens, or has a `charge` that fails | at least its reservation, because the provider may bill it in full |
+ * | loses its process | its reservation, which stays under `reserved` for good. To make up for it, raise the limit, or use a new id |
+ *
+ * A model request reserves the model's `ceiling`. A model without a ceiling inherits the one in the agent's `model`
+ * or in `modelSettings`, so give a more expensive model its own. A remainder that is smaller than the ceiling is
+ * never spent.
+ *
+ * Without any ceiling, a request reserves the price of its estimated input and of its output limit. That limit is the
+ * `maxOutputTokens` of an AI SDK model plus Claude's budget for thoughts, or else 4,096 tokens. If the quota has less
+ * left, but enough for 4,096 output tokens, the request reserves the rest and runs alone. A request that costs more
+ * than its reservation can exceed the quota. A request that is stopped or reports no usage costs an estimate with
+ * 4,096 output tokens, or with its limit if that is lower.
+ *
+ * To count model requests, give the model `ceiling: { requests: 1 }` and `charge: () => ({ requests: 1 })`.
+ *
+ * If a worker runs for months, call `Agent.withLimits` for each item. Otherwise the worker keeps charging the quota
+ * of its first month.
+ *
+ * Quotas work on PostgreSQL, SQLite and the memory log, but not on a `Log` of your own. Each paid call waits for one
+ * more SQL statement, and calls that share an id queue on one row.
+ *
  * If running calls have reserved all that is left, a new call waits for them. It gives up 30 seconds after the latest
  * reservation, and `LimitExceeded` then has the field `reserved`.
  *

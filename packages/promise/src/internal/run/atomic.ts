@@ -122,6 +122,9 @@ export const valueOrThrow = <A>(exit: Exit.Exit<A, unknown>): A => {
  *
  * Once a scope has failed, the other branches of its function start no further fan-out.
  *
+ * To undo a running scope, abort its option `signal`. Losing a `Promise.race` undoes nothing, because a promise
+ * cannot be interrupted.
+ *
  * @example
  * ```ts
  * import { AtomicError, runAtomic, runCall, tool } from "@toolscope/promise"

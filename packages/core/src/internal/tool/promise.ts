@@ -28,7 +28,7 @@ import { callUndoOrProbe } from "./callUndoOrProbe.ts"
 export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "reached" | "timedOut"> {
   /**
    * Aborts when the attempt must stop; its `reason` is the reason of the stop. Toolscope then waits for the promise, up
-   * to the option `drain`.
+   * to the option `drain`. An `abort` listener must not throw, because Node treats that as an uncaught exception.
    */
   readonly signal: AbortSignal
   /**

@@ -282,7 +282,7 @@ describe("the tools that the model sees", () => {
     })
   )
 
-  it.effect("include fanout, which takes at most 2,600 characters of a request, however many tools there are", () =>
+  it.effect("include fanout, which takes at most 2,750 characters of a request, however many tools there are", () =>
     Effect.gen(function* () {
       const many = Array.from({ length: 50 }, (_, i) => Tool.make(`tool_${i}`, { contract: Contract.readOnly }))
       const declares = { fullSchema: true }
@@ -290,7 +290,7 @@ describe("the tools that the model sees", () => {
       const { fanout } = yield* shown({ declares, tools: [...tools, ...many] as never })
       const { fanout: other } = yield* shown({ declares })
       assert.deepStrictEqual(fanout, other)
-      assert.isAtMost(JSON.stringify([fanout!.description, fanout!.schema]).length, 2_600)
+      assert.isAtMost(JSON.stringify([fanout!.description, fanout!.schema]).length, 2_750)
       const validate = new Ajv2020({ strict: false }).compile(fanout!.schema)
       const call = { call: "read", params: { of: "x" }, timeout: "1 second", retry: 1 }
       assert.isTrue(

@@ -32,7 +32,29 @@ describe("the note of a plan that has succeeded", () => {
   it("counts an advisory call that has failed", async () =>
     assert.strictEqual(await noteAfter("broken"), "1 of 2 calls failed"))
   it("keeps its words in an answer of an earlier release", async () =>
-    assert.strictEqual(await noteAfter("ping", (tick) => tick.replace(/,"planWords":2/, "")), "1 of 2 calls failed"))
+    assert.strictEqual(await noteAfter("ping", (tick) => tick.replace(/,"planWords":\d+/, "")), "1 of 2 calls failed"))
+})
+
+describe("a model's quorum with atLeast", () => {
+  const resultAfter = async (change: (tick: string) => string, ticksToKeep: number) => {
+    const [w, log, copy] = [new World(), Log.memory(), Log.memory()]
+    const of = ["broken", "price"].map((call) => ({ id: call, call }))
+    const tools = [w.read("price", 1), w.broken("broken", 0)]
+    const agent = w.agent(tools, [[planOf({ quorum: 2, atLeast: 1, of })]], { asyncAfter: undefined })
+    const job = Session.resumable(agent, "job")
+    await Effect.runPromise(Effect.provideService(job, Log.Current, log))
+    const [from, to] = await Effect.runPromise(Effect.all([log.open("job"), copy.open("job")]))
+    const answerIndex = from.ticks.findIndex((tick) => JSON.stringify(tick).includes('"planWords"'))
+    for (const tick of from.ticks.slice(0, answerIndex + ticksToKeep))
+      to.append(JSON.parse(change(JSON.stringify(tick))))
+    const { history } = await Effect.runPromise(Effect.provideService(job, Log.Current, copy))
+    return JSON.stringify(history.content.find(({ role }: any) => role === "tool").content[0].result)
+  }
+
+  it("succeeds with what has come, also in a replay", async () =>
+    assert.include(await resultAfter((tick) => tick, Infinity), '"plan":"succeeded"'))
+  it("stays refused in an answer of release 0.14", async () =>
+    assert.include(await resultAfter((tick) => tick.replace('"planWords":3', '"planWords":2'), 1), "invalid plan"))
 })
 
 it("declares a setter as safe to repeat, and a mail as final", async () => {

@@ -20,7 +20,7 @@
  * | name | does |
  * | --- | --- |
  * | `tools.NAME(params)` | starts a call. Resolves to its result as JSON. Otherwise it throws an error named after the call's outcome, such as `Failed`, or `Refused` if the call did not start |
- * | `quorum(n, [...])` | gives the first `n` successes, in the order of their arrival |
+ * | `quorum(n, [...], { atLeast })` | gives the first `n` successes, in the order of their arrival. With `atLeast`, that many are enough once all have settled. For a deadline, put a `timeout` around each call |
  * | `advisory(p, grace)` | gives `undefined` if `p` fails. Inside `Promise.all`, `p` gets the time `grace` (250 ms) once the others have finished, and is then stopped |
  * | `atomic(async () => ...)` | undoes the side effects of its calls, last first, if it throws or is stopped. Refuses tools without an undo |
  * | `timeout(ms, p)` | stops `p` after `ms`, and throws a `TimeoutError` |

@@ -26,10 +26,15 @@ const code = `
   await tools.pay({ id: seen += Date.now() + ":" + Math.random() })
   return seen`
 
+/** Version 2 ignored the option, so there this quorum fails. */
+const codeWithAtLeast = `await quorum(2, [tools.get({ id: "a" })], { atLeast: 1 }).catch(() => {})\n${code}`
+
+const codeOf = (version: number): string => (version < 3 ? code : codeWithAtLeast)
+
 const fileOf = (version: number) => new URL(`golden/version-${version}.json`, import.meta.url)
 
-const runOn = (log: Log.Log, lines: Array<string>) =>
-  Session.run(programOf(code, world(lines).tools), { id: "s", log }).pipe(inThisThread())
+const runOn = (log: Log.Log, lines: Array<string>, source = code) =>
+  Session.run(programOf(source, world(lines).tools), { id: "s", log }).pipe(inThisThread())
 
 const logOf = Effect.fnUntraced(function* (ticks: ReadonlyArray<never>) {
   const log = Log.memory()
@@ -42,7 +47,7 @@ const logOf = Effect.fnUntraced(function* (ticks: ReadonlyArray<never>) {
 if (process.env["GOLDEN"] === "1") {
   it("writes the log of this version", async () => {
     const log = Log.memory()
-    expect((await Effect.runPromise(Effect.flip(runOn(log, []))))._tag).toBe("Suspended")
+    expect((await Effect.runPromise(Effect.flip(runOn(log, [], codeOf(version)))))._tag).toBe("Suspended")
     writeFileSync(fileOf(version), JSON.stringify(await Effect.runPromise(log.read("s"))), { flag: "wx" })
   })
 }
@@ -52,9 +57,26 @@ it.each(Array.from({ length: version }, (_, i) => i + 1))("continues a program o
   const [question] = await Effect.runPromise(Session.questions(log, "s"))
   await Effect.runPromise(Session.answer(log, "s", question!.id, true))
   const lines: Array<string> = []
-  const { value } = endOf(await Effect.runPromise(runOn(log, lines)))
+  const { value } = endOf(await Effect.runPromise(runOn(log, lines, codeOf(stored))))
   expect(question!.params).toEqual({ id: value })
   expect(lines).toEqual([`pay ${value}`])
+})
+
+it("stores a program without atLeast under version 2, which release 0.14 can continue", async () => {
+  const log = Log.memory()
+  await Effect.runPromise(Effect.flip(runOn(log, [])))
+  expect(JSON.stringify(await Effect.runPromise(log.read("s")))).toContain('"version":2,"startedAt"')
+})
+
+it("ignores atLeast in a program that was stored under version 2", async () => {
+  const source = `await tools.pay({ id: "p" }); return quorum(2, [1], { atLeast: 1 }).catch(() => "ignored")`
+  const begun = Log.memory()
+  await Effect.runPromise(Effect.flip(runOn(begun, [], source)))
+  const text = JSON.stringify(await Effect.runPromise(begun.read("s"))).replaceAll('"version":3', '"version":2')
+  const log = await Effect.runPromise(logOf(JSON.parse(text)))
+  const [question] = await Effect.runPromise(Session.questions(log, "s"))
+  await Effect.runPromise(Session.answer(log, "s", question!.id, true))
+  expect(endOf(await Effect.runPromise(runOn(log, [], source))).value).toBe("ignored")
 })
 
 it("leaves a program of a later version as it is", async () => {

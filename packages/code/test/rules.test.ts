@@ -81,6 +81,19 @@ describe("a combinator", () => {
       `return quorum(2, [50, 5000, 0].map((ms) => tools.get({ id: "v" + ms, ms })))`,
       { value: ["v0", "v50"], outcomes: ["get Cancelled"] }
     ],
+    "gives a quorum with atLeast what has come, once each call has ended or timed out": [
+      `const calls = () => [tools.fail(), tools.fail(), tools.get({ id: "a", ms: 50 })]
+       return quorum(3, [...calls(), timeout(100, tools.get({ ms: 5000 }))], { atLeast: 1 })`,
+      { value: ["a"], outcomes: ["fail Failed", "fail Failed", "get Cancelled"], millis: 100 }
+    ],
+    "fails a quorum once its atLeast is out of reach": [
+      `await quorum(3, [tools.fail(), tools.get({ ms: 5000 })], { atLeast: 2 })`,
+      { error: "line 1: AggregateError: 2 of 2 had to succeed; Failed: fail: sold out", millis: 0 }
+    ],
+    "refuses an atLeast above its quorum": [
+      `await quorum(1, [], { atLeast: 2 })`,
+      { error: /atLeast must be a whole number between 0 and 1, got 2/ }
+    ],
     "says why a quorum failed, and where": [
       `\nawait quorum(2, [tools.fail(), tools.get({ ms: 5000 })])`,
       { error: "line 2: AggregateError: 2 of 2 had to succeed; Failed: fail: sold out", millis: 0 }

@@ -16,7 +16,7 @@ import type * as Format from "./Format.ts"
  * - `UnknownTool`: no tool has this name · `DuplicateTool`: two tools share a name
  * - `BadParameters`: the schema of the tool refuses the parameters
  * - `BadId`: an id is empty, too long, or not possible in a path · `DuplicateId`: two siblings share an id
- * - `BadQuorum`: the quorum cannot be reached · `Empty`: a `firstSuccess` has no children
+ * - `BadQuorum`: the quorum cannot be reached, or its `atLeast` is out of range · `Empty`: a `firstSuccess` has no children
  * - `BadDuration`: a duration is unreadable, negative, or infinite where it must end · `BadSetting`: another setting is
  *   out of range
  * - `Misplaced`: an `advisory` does not stand directly under `all`, or a `settled` stands where values must agree

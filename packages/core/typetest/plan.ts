@@ -60,6 +60,10 @@ same<Plan.Value<typeof quorum>, { readonly n?: number; readonly s?: string }>(tr
 same<Plan.Error<typeof quorum>, E1 | E2>(true)
 export const votes = Plan.quorum(2, [n, n, s])
 same<Plan.Value<typeof votes>, ReadonlyArray<number | string>>(true)
+export const quotes = Plan.quorum(3, [n, s], { atLeast: 1 })
+same<Plan.Value<typeof quotes>, ReadonlyArray<number | string>>(true)
+// @ts-expect-error atLeast is a number
+Plan.quorum(3, [n, s], { atLeast: true })
 Plan.quorum(2, [n, n], { agree: (a: number, b: number) => a === b })
 // @ts-expect-error an Equivalence of other values
 Plan.quorum(2, [n, n], { agree: (a: string, b: string) => a === b })

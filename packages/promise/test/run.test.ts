@@ -149,6 +149,12 @@ describe("the value of a run", () => {
     assert.deepStrictEqual(Object.keys(value.list[1]), ["b", "a"])
   })
 
+  it("is what has come by the deadline, for a quorum with atLeast", async () => {
+    const quotes = { a: call(fails), b: call(double, { n: 4 }), c: call(patient) }
+    const plan = deadline(quorum(3, quotes, { atLeast: 1 }), 200)
+    assert.deepStrictEqual(succeeded(await run(plan, { tools })), { b: 8 })
+  })
+
   it("has an outcome for each call under settled, with the original errors", async () => {
     const plan = settled(all([settled(call(fails)), settled(quorum(1, { a: call(double, { n: 1 }) }))]))
     const [failure, { a }] = succeeded(await run(plan, { tools }))

@@ -31,6 +31,8 @@ describe("generated scenarios", () => {
         '"all":',
         '"quorum":',
         '"agree":true',
+        '"atLeast":0',
+        '"atLeast":1',
         '"firstSuccess":',
         '"stagger":"infinity"',
         '"stagger":20',

@@ -16,7 +16,7 @@ A call starts when you make it. It gives its value, or throws an error named Fai
 Stopping undoes nothing, and a stopped call may have acted. Use \`Promise.allSettled\` to let every call finish, and \`atomic\` to undo.
 The result lists every call that failed or changed something, and every undo that failed, also if the program throws.
 
-declare function quorum<T>(n: number, calls: Promise<T>[]): Promise<T[]> // the first n successes, in the order of their arrival
+declare function quorum<T>(n: number, calls: Promise<T>[], options?: { atLeast: number }): Promise<T[]> // the first n successes, in the order of their arrival. atLeast are enough once all calls have ended; for a deadline, give each call a timeout
 declare function advisory<T>(call: Promise<T>, graceMs?: number): Promise<T | undefined> // undefined if it fails. Inside Promise.all, it is stopped graceMs (250) after the others
 declare function atomic<T>(block: () => Promise<T>): Promise<T> // if the block throws or is stopped: stops its calls, undoes its changes, waits for that, and rethrows. In a race of blocks only the winner's changes stay; once a block has returned, only an outer one undoes it. Refuses tools that cannot be undone
 declare function timeout<T>(ms: number, call: Promise<T>): Promise<T> // throws a TimeoutError after ms

@@ -11,6 +11,7 @@ export type Tree =
   | {
       readonly quorum: number
       readonly of: ReadonlyArray<Tree>
+      readonly atLeast?: number
       readonly agree?: boolean
       readonly surplus?: "keep" | "undo"
     }
@@ -49,6 +50,7 @@ export const toNodes = (tree: Tree): ReadonlyArray<Decision.ProgramNode> => {
       } else if ("quorum" in tree) {
         draft.policy = "quorum"
         draft.need = tree.quorum
+        draft.atLeast = tree.atLeast
         draft.agree = tree.agree ?? false
         draft.undoSurplus = tree.surplus === "undo"
         below(tree.of)

@@ -111,6 +111,29 @@ describe("quorum", () => {
     assert.deepStrictEqual(run.decided(0), ["succeeded", [2]])
   })
 
+  it("with atLeast, waits for the last call although n are out of reach, and counts every success", () => {
+    const run = open({ quorum: 3, atLeast: 1, of: ["call", "call", "call", "call"] })
+    assert.deepStrictEqual(run.step(failure(1), failure(2)), [])
+    assert.deepStrictEqual(run.step(success(4)), [])
+    assert.deepStrictEqual(run.step(success(3)), ["decided 0"])
+    assert.deepStrictEqual(run.decided(0), ["succeeded", [3, 4]])
+  })
+
+  it("with atLeast, stops the rest at the nth success", () => {
+    const run = open({ quorum: 2, atLeast: 1, of: ["call", "call", "call"] })
+    assert.deepStrictEqual(run.step(success(1), success(3)), ["decided 0", "stop 2 by 0"])
+  })
+
+  it("with atLeast, fails as soon as that is out of reach", () => {
+    const run = open({ quorum: 3, atLeast: 2, of: ["call", "call", "call"] })
+    assert.deepStrictEqual(run.step(failure(1), failure(3)), ["decided 0", "stop 2 by 0"])
+    assert.deepStrictEqual(run.decided(0), ["failed", [1, 3]])
+  })
+
+  it("with atLeast 0, succeeds at once without children", () => {
+    assert.deepStrictEqual(open({ quorum: 1, atLeast: 0, of: [] }).decided(0), ["succeeded", []])
+  })
+
   it("with agree, waits for n answers that agree", () => {
     const votes = [0, 7, 8, 7, 8]
     const run = open(

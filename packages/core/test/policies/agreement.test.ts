@@ -61,15 +61,14 @@ const observe = (seed: number, policies: Policies) =>
       const inner = () => node(depth - 1, mustAgree)
       const quorum = (agrees: boolean) => {
         const children = some(() => node(depth - 1, mustAgree || agrees))
-        return policies.quorum(
-          1 + below(children.length),
-          children,
-          agrees ? { agree: (a, b) => parityOf(a) === parityOf(b) } : {}
-        )
+        const need = 1 + below(children.length)
+        if (agrees) return policies.quorum(need, children, { agree: (a, b) => parityOf(a) === parityOf(b) })
+        if (below(2) === 0) return policies.quorum(need, children)
+        return policies.quorum(need + 1, children, { atLeast: below(need + 1) })
       }
       const kinds = [
         () => policies.all(some(() => (below(3) === 0 ? policies.advisory(inner(), { grace: time() }) : inner()))),
-        () => quorum(below(2) === 0),
+        () => quorum(below(3) === 0),
         () =>
           policies.firstSuccess(some(inner), [{}, { stagger: time() }, { stagger: "infinity" as const }][below(3)]!),
         () => policies.deadline(inner(), time()),
@@ -101,7 +100,13 @@ it.each(
     "one slot too many": { run: (plan, { concurrency }) => direct.run(plan, { concurrency: concurrency + 1 }) },
     "no retry": { call: (handler) => direct.call(handler) },
     "a call that ignores its stop": { call: (handler, retry) => direct.call(Effect.uninterruptible(handler), retry) },
-    "no agreement": { quorum: (need, children) => direct.quorum(need, children) },
+    "no agreement": {
+      quorum: (need, children, options) => direct.quorum(need, children, options?.agree ? {} : options)
+    },
+    "a quorum that is content with atLeast too early": {
+      quorum: (need, children, options) =>
+        options?.atLeast ? direct.quorum(options.atLeast, children) : direct.quorum(need, children, options)
+    },
     "no grace": { advisory: (child) => direct.advisory(child, { grace: 0 }) },
     "no stagger": { firstSuccess: (children) => direct.firstSuccess(children, {}) },
     "a failure that passes settled": { settled: direct.atomic },

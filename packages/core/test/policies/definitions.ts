@@ -64,11 +64,14 @@ export const all = (children: ReadonlyArray<Plan | Advisory>): Plan =>
     return yield* Effect.all(effects, { concurrency: "unbounded" })
   })
 
-/** Takes results until `need` of them agree, or no longer can. The end of its scope interrupts the other children. */
+/**
+ * Takes results until `need` of them agree, or fewer than `atLeast` can. If all children have ended before, it has what
+ * has come. The end of its scope interrupts the other children.
+ */
 export const quorum = (
   need: number,
   children: ReadonlyArray<Plan>,
-  { agree = (_a: unknown, _b: unknown): boolean => true } = {}
+  { agree = (_a: unknown, _b: unknown): boolean => true, atLeast = need } = {}
 ): Plan =>
   Effect.fnUntraced(function* (above) {
     const ends = yield* Queue.unbounded<Option.Option<{ place: number; value: unknown }>>()
@@ -79,14 +82,16 @@ export const quorum = (
         atOnce
       )
     }
-    const results = []
+    const results: Array<{ place: number; value: unknown }> = []
+    const inPlanOrder = (group: typeof results) => group.sort((a, b) => a.place - b.place).map(({ value }) => value)
     let largestGroup = 0
-    for (let pending = children.length; largestGroup + pending >= need; pending--) {
+    for (let pending = children.length; largestGroup + pending >= atLeast; pending--) {
+      if (pending === 0) return inPlanOrder(results)
       const result = Option.getOrUndefined(yield* Queue.take(ends))
       if (result === undefined) continue
       results.push(result)
       const group = results.filter(({ value }) => agree(value, result.value))
-      if (group.length === need) return group.sort((a, b) => a.place - b.place).map(({ value }) => value)
+      if (group.length === need) return inPlanOrder(group)
       largestGroup = Math.max(largestGroup, group.length)
     }
     return yield* Effect.fail("no quorum")

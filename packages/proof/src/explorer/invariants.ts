@@ -166,7 +166,7 @@ const checkNode = (
   complain: Complain
 ): void => {
   if (decision === undefined && !Decision.isActive(state, node)) return
-  const { children, need, policy, stagger } = program.nodes[node]!
+  const { children, need, atLeast = need, policy, stagger } = program.nodes[node]!
   const wrong = (what: string) => complain(`${policy} ${node} is ${decision ?? "undecided"}: ${what}`)
   let good = 0
   let bad = 0
@@ -188,14 +188,16 @@ const checkNode = (
       return
     case "quorum": {
       // successes that disagree can only make this smaller
-      if (decision === undefined && good + open < need) wrong("it can no longer be reached")
+      if (decision === undefined && good + open < atLeast) wrong("it can no longer be reached")
       if (program.nodes[node]!.agree) {
         if (decision === "succeeded" && good < need) wrong("too few have succeeded")
         return
       }
       if (decision === undefined && good >= need) wrong("enough have succeeded")
-      if (decision === "succeeded" && good < need) wrong("too few have succeeded")
-      if (decision === "failed" && children.length - bad >= need) wrong("it could still be reached")
+      if (decision === undefined && open === 0) wrong("all children are done")
+      if (decision === "succeeded" && good < atLeast) wrong("too few have succeeded")
+      if (decision === "succeeded" && good < need && good + bad < children.length) wrong("more could still succeed")
+      if (decision === "failed" && children.length - bad >= atLeast) wrong("it could still be reached")
       return
     }
     case "firstSuccess":

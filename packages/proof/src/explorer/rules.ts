@@ -54,18 +54,19 @@ const advisory: Rule = (now, node) => {
   return succeeded(now, child!) ? status.some : status.none
 }
 
-/** Counts the first `need` successes (that agree). Within one instant, plan order decides. */
+/** Counts the first `need` successes (that agree). Within one instant, plan order decides. In the end, `atLeast` are enough. */
 const quorum: Rule = (now, node) => {
-  const { need } = now.program.nodes[node]!
+  const { need, atLeast = need } = now.program.nodes[node]!
   const group = largestGroup(now, node)
-  if (group.length >= need) {
+  const children = childrenOf(now, node)
+  const openCount = children.filter((child) => open(now, child)).length
+  if (group.length >= need || (openCount === 0 && group.length >= atLeast)) {
     const earlier = group.filter((child) => now.since[child]! < now.instant)
     const present = group.filter((child) => now.since[child] === now.instant)
     count(now, node, [...earlier, ...present].slice(0, need))
     return status.succeeded
   }
-  const children = childrenOf(now, node)
-  if (group.length + children.filter((child) => open(now, child)).length >= need) return undefined
+  if (group.length + openCount >= atLeast) return undefined
   count(
     now,
     node,

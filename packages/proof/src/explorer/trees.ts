@@ -17,6 +17,7 @@ export type Tree =
       readonly type: "quorum"
       readonly children: ReadonlyArray<Tree>
       readonly need: number
+      readonly atLeast?: number
       readonly agree: boolean
       readonly undoSurplus: boolean
     }
@@ -140,6 +141,25 @@ export const chains = (calls: number): ReadonlyArray<Tree> => {
   )
 }
 
+/**
+ * All variants of the tree in which one quorum without `agree` has an `atLeast` below its `need`. A quorum that needs all
+ * its children also gets the variants that need one more than it has.
+ */
+export const withAtLeast = (tree: Tree): ReadonlyArray<Tree> => {
+  if (tree.type === "call") return []
+  if (tree.type === "wrapper") return withAtLeast(tree.of).map((of) => ({ ...tree, of }))
+  const below = tree.children.flatMap((child, i) =>
+    withAtLeast(child).map((variant) => ({ ...tree, children: tree.children.with(i, variant) }))
+  )
+  if (tree.type !== "quorum" || tree.agree) return below
+  const needs = tree.need === tree.children.length ? [tree.need, tree.need + 1] : [tree.need]
+  const here = needs.flatMap((need) => Array.from({ length: need }, (_, atLeast) => ({ ...tree, need, atLeast })))
+  return [...here, ...below]
+}
+
+/** A quorum without children, which succeeds at once. */
+export const emptyQuorum: Tree = { type: "quorum", children: [], need: 1, atLeast: 0, agree: false, undoSurplus: false }
+
 const empty: Tree = { type: "all", children: [], advisory: [] }
 
 /** All variants of the tree in which an empty group replaces one of its calls. */
@@ -202,7 +222,7 @@ export const toProgram = (tree: Tree, concurrency: number): Program => {
       case "firstSuccess": {
         const more =
           tree.type === "quorum"
-            ? { need: tree.need, agree: tree.agree, undoSurplus: tree.undoSurplus }
+            ? { need: tree.need, atLeast: tree.atLeast, agree: tree.agree, undoSurplus: tree.undoSurplus }
             : { stagger: tree.stagger }
         const index = add(tree.type, parent, more)
         for (const child of tree.children) visit(child, index)
@@ -231,7 +251,7 @@ export const show = (tree: Tree): string => {
     case "all":
       return `all(${tree.children.map((c, i) => (tree.advisory[i] === true ? `advisory(${show(c)})` : show(c))).join(", ")})`
     case "quorum":
-      return `quorum(${tree.need}${tree.agree ? " agreeing" : ""}${tree.undoSurplus ? ", surplus undone," : ""} of ${tree.children.map(show).join(", ")})`
+      return `quorum(${tree.atLeast === undefined ? "" : `${tree.atLeast} to `}${tree.need}${tree.agree ? " agreeing" : ""}${tree.undoSurplus ? ", surplus undone," : ""} of ${tree.children.map(show).join(", ")})`
     case "firstSuccess":
       return `firstSuccess${tree.stagger === "none" ? "" : `[${tree.stagger}]`}(${tree.children.map(show).join(", ")})`
   }

@@ -50,6 +50,11 @@ export const shapes = {
     undoes: true,
     waits: true
   },
+  "quorum with atLeast, under a deadline": {
+    plan: ({ animal, at }) => Plan.deadline(Plan.quorum(2, { ok, animal }, { atLeast: 1 }), at),
+    by: "time",
+    waits: true
+  },
   "first success": {
     plan: ({ animal, answers }) => Plan.firstSuccess({ answers, animal }),
     by: "sibling",

@@ -35,6 +35,12 @@ const plans: { readonly [name: string]: object } = {
     },
     drain: 50
   },
+  "quorum that takes what has come": {
+    plan: {
+      deadline: 30,
+      of: { quorum: 3, atLeast: 1, of: [child("a", fails(5)), child("b", answers(20)), child("c", answers(200))] }
+    }
+  },
   "first success, staggered": {
     plan: { firstSuccess: [child("a", fails(5)), child("b", answers(30)), child("c", answers(10))], stagger: 10 }
   },

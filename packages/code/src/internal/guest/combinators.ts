@@ -101,23 +101,29 @@ const raceRule: Rule =
   (_, { isOk, value }) =>
     decide(isOk, value)
 
-/** Succeeds with the first `needed` values, in the order of their arrival. Fails once that is out of reach. */
+/**
+ * Succeeds with the first `needed` values, in the order of their arrival, or with `atLeast` or more once every input has
+ * settled. Fails once `atLeast` is out of reach.
+ */
 const quorumRule =
-  (needed: number, pick: (values: ReadonlyArray<unknown>) => unknown): Rule =>
+  (needed: number, pick: (values: ReadonlyArray<unknown>) => unknown, atLeast = needed): Rule =>
   ({ decide, inputs }) => {
     // made now, so that its stack has the line of the combinator
     const error = new AggregateError([])
     const values: Array<unknown> = []
     const errors = new Map<number, unknown>()
     const judge = (): void => {
-      if (values.length >= needed) return decide(true, pick(values))
-      if (inputs.length - errors.size >= needed) return
+      const haveAllSettled = values.length + errors.size === inputs.length
+      if (values.length >= (haveAllSettled ? atLeast : needed)) return decide(true, pick(values))
+      if (inputs.length - errors.size >= atLeast) return
       error.errors = [...errors].sort(([a], [b]) => a - b).map(([, one]) => one)
       const why = (error.errors as ReadonlyArray<unknown>).slice(0, 5).map(String)
-      error.message = [`${needed} of ${inputs.length} had to succeed`, ...why].join("; ")
+      error.message = [`${atLeast} of ${inputs.length} had to succeed`, ...why].join("; ")
       decide(false, error)
     }
     if (!Number.isInteger(needed) || needed < 0) throw new RangeError(`quorum needs a whole number, got ${needed}`)
+    if (!Number.isInteger(atLeast) || atLeast < 0 || atLeast > needed)
+      throw new RangeError(`atLeast must be a whole number between 0 and ${needed}, got ${atLeast}`)
     judge()
     return (index, { isOk, value }) => {
       if (isOk) values.push(value)
@@ -154,12 +160,15 @@ export const statics: Readonly<Record<"all" | "allSettled" | "any" | "race", Com
   )
 }
 
-export const quorum: Combinator = register((needed: number, inputs: Inputs) =>
+export const quorum: Combinator = register((needed: number, inputs: Inputs, options?: { readonly atLeast?: number }) =>
   combine(
     () => inputs,
-    quorumRule(needed, (values) => values)
+    quorumRule(needed, (values) => values, options?.atLeast)
   )
 )
+
+/** The `quorum` of a program that was stored before it had options. */
+export const quorumWithoutOptions: Combinator = register((needed: number, inputs: Inputs) => quorum(needed, inputs))
 
 export const timeout: Combinator = register((millis: unknown, work: unknown) =>
   combine(() => [typeof work === "function" ? (work as () => unknown)() : work], timeoutRule(millis))

@@ -18,13 +18,19 @@ const behaviours = {
   /** A program gets the bytes in a call's value. */
   passesBytes: 2,
   /** The core decides about duplicate writes. Before, `legacy/doubts.ts` did. */
-  leavesDuplicatesToCore: 2
+  leavesDuplicatesToCore: 2,
+  /** `quorum` takes the option `atLeast`. Before, it ignored a third argument. */
+  readsAtLeast: 3
 } as const
 
 export type Behaviour = keyof typeof behaviours
 
-/** The version of every new program. */
+/** The latest version that this release can run. */
 export const currentVersion: number = Math.max(...Object.values(behaviours))
+
+/** The version of a new program. One without `atLeast` keeps the version before, so that release 0.14 can continue it. */
+export const versionFor = (source: string): number =>
+  source.includes("atLeast") ? behaviours.readsAtLeast : behaviours.readsAtLeast - 1
 
 export const hasBehaviour = (version: number, name: Behaviour): boolean => version >= behaviours[name]
 

@@ -1,6 +1,7 @@
 /**
  * Every program starts from one image, and then gets the globals of the version with which it was stored.
  */
+import { quorumWithoutOptions } from "./combinators.ts"
 import { patchFormats } from "./formats.ts"
 import { isWriting } from "./json.ts"
 import { Promise } from "./promise.ts"
@@ -20,6 +21,7 @@ const refusePromises = (value: unknown, seen: Set<unknown>): void => {
 }
 
 export const setVersion = (version: number): void => {
+  if (!hasBehaviour(version, "readsAtLeast")) Object.assign(globalThis, { quorum: quorumWithoutOptions })
   if (hasBehaviour(version, "refusesUnknownLocale")) patchFormats()
   if (hasBehaviour(version, "refusesPromiseAsText")) {
     Object.defineProperties(Promise.prototype, {

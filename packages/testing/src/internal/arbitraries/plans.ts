@@ -1,7 +1,7 @@
 /**
  * Generates plans in the plan format that are always valid: an advisory stands directly under `all`; calls that may have to be undone can be
  * undone or only read (in an `atomic`, in a `firstSuccess` that overlaps, under a quorum that undoes its surplus); retries appear only where the
- * contract can allow them; a quorum needs no more successes than it has children; and nothing is settled below a node whose values must agree.
+ * contract can allow them; a quorum needs no more successes than it has children, unless it has `atLeast`; and nothing is settled below a node whose values must agree.
  */
 import { type Contract } from "@toolscope/core"
 import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
@@ -98,12 +98,18 @@ export const planNodes = (tools: ReadonlyArray<CallableTool>, { depth, width }: 
   const mayAgree = (of: ReadonlyArray<Node>): boolean => !JSON.stringify(of).includes('"settled":')
   const quorumNodes = (childNodes: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
     Arbitrary.map(
-      Arbitrary.all([childLists(childNodes, 1), uniformIndex(width), presentOnceIn(3, Arbitrary.Constant(true))]),
-      ([of, quorumRoll, agree]): Node => ({
-        quorum: 1 + (quorumRoll % of.length),
-        of,
-        ...(agree === true && mayAgree(of) ? { agree } : {})
-      })
+      Arbitrary.all([
+        childLists(childNodes, 1),
+        uniformIndex(width),
+        presentOnceIn(3, Arbitrary.Constant(true)),
+        presentOnceIn(3, uniformIndex(width))
+      ]),
+      ([of, quorumRoll, agree, atLeastRoll]): Node => {
+        const quorum = 1 + (quorumRoll % of.length)
+        if (agree === true && mayAgree(of)) return { quorum, of, agree }
+        if (atLeastRoll === undefined) return { quorum, of }
+        return { quorum: quorum + 1, of, atLeast: atLeastRoll % (quorum + 1) }
+      }
     )
   const quorumsThatUndoSurplus = (childNodes: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
     Arbitrary.map(quorumNodes(childNodes), (node): Node => ({ ...node, surplus: "undo" }))

@@ -20,6 +20,8 @@ export interface PlanNode {
   readonly params: unknown
   /** For `quorum`: the number of successes that it needs. */
   readonly need: number
+  /** For `quorum`: the number of successes that is enough once all children have ended. */
+  readonly atLeast: number
   /** For `quorum`: must the values agree, and does the journal show if they do? */
   readonly agree: "no" | "equal" | "custom"
   /** For `quorum`: are the effects of surplus children undone? */
@@ -85,6 +87,7 @@ export const readPlan = (plan: unknown, caller = "/"): ReadonlyArray<PlanNode> |
       tool: policy === "call" ? String(json.call) : "",
       params: policy === "call" ? json.params : undefined,
       need: policy === "quorum" ? Number(json.quorum) : 0,
+      atLeast: policy === "quorum" ? Number(json.atLeast ?? json.quorum) : 0,
       agree: json.agree === true ? "equal" : json.agree === undefined || json.agree === false ? "no" : "custom",
       undoesSurplus: policy === "quorum" && json.surplus === "undo",
       isSerial: policy === "firstSuccess" && (json.stagger === "infinity" || toMillis(json.stagger, 0) === Infinity),
@@ -132,8 +135,8 @@ export const callsBelow = (node: PlanNode): ReadonlyArray<PlanNode> => {
 
 /** Must this call start and succeed for the plan to succeed? */
 export const isEssentialCall = (call: PlanNode): boolean =>
-  [...selfAndAncestors(call)].slice(1).every(({ children, need, policy }) => {
-    if (policy === "quorum") return need === children.length
+  [...selfAndAncestors(call)].slice(1).every(({ atLeast, children, policy }) => {
+    if (policy === "quorum") return atLeast === children.length
     if (policy === "firstSuccess") return children.length === 1
     return policy === "all" || policy === "atomic" || policy === "deadline"
   })

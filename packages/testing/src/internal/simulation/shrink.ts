@@ -53,8 +53,7 @@ export function* shrinkScenario(scenario: Scenario): Generator<Scenario> {
       const list = target[key]
       if (!Array.isArray(list)) continue
       for (let i = 0; i < list.length; i++) {
-        const quorum =
-          typeof target.quorum === "number" ? { quorum: Math.max(1, Math.min(target.quorum, list.length - 1)) } : {}
+        const quorum = fitQuorum(target, list.length - 1)
         yield withPlan(replaceAtPath(root, path, { ...target, ...quorum, [key]: list.toSpliced(i, 1) }))
       }
     }
@@ -215,4 +214,13 @@ const replaceAtPath = (value: unknown, [first, ...rest]: Path, replacement: unkn
   if (first === undefined) return replacement
   if (Array.isArray(value)) return value.with(first as number, replaceAtPath(value[first as number], rest, replacement))
   return { ...(value as Json), [first]: replaceAtPath((value as Json)[first], rest, replacement) }
+}
+
+/** The settings that keep a quorum reachable with fewer children. Empty for any other node. */
+const fitQuorum = (
+  { atLeast, quorum }: Readonly<Record<string, unknown>>,
+  childCount: number
+): Record<string, number> => {
+  if (typeof atLeast === "number") return { atLeast: Math.min(atLeast, childCount) }
+  return typeof quorum === "number" ? { quorum: Math.max(1, Math.min(quorum, childCount)) } : {}
 }

@@ -16,7 +16,7 @@ export interface Settings {
   readonly questionIds: string
   readonly renewed?: Record<string, number>
   readonly repeats?: Record<string, Repeat>
-  readonly rules?: 1 | 2 | 3
+  readonly rules?: 1 | 2 | 3 | 4
   readonly top: string
   readonly epoch?: number
   readonly session?: { readonly id: string; readonly epoch: number; readonly request?: number }

@@ -29,6 +29,7 @@ import { clerk } from "../stored/since-0.4.ts"
 import { job } from "../stored/since-0.5.ts"
 import { mailing } from "../stored/since-0.6.ts"
 import { jobs, moveClockTo, recordedAtMillis, runnerOn, Waiting } from "../stored/since-0.13.ts"
+import { awaitStatus, Delivered, Parcel, parcelRunnerOn } from "../stored/since-0.14.ts"
 import { ledger } from "../stored/tools.ts"
 
 const tools = join(import.meta.dirname, "../stored/tools.ts")
@@ -150,7 +151,21 @@ const continuesSince013 = Effect.gen(function* () {
     ...{ approval: "sent", question: "204", timeout: "None", doubt: "confirmed", defect: "mended", sleep: "slept" },
     ...{ read: "done", refused: "done", keyed: "done", scope: "done", undo: "undone" }
   })
-  assert.sameMembers(ledger, ["mail", "read: look", "refused: ship", "keyed: charge", "scope: look", "undo: cancel"])
+})
+
+const writesSince013 = ["mail", "read: look", "refused: ship", "keyed: charge", "scope: look", "undo: cancel"]
+
+const continuesSince014 = Effect.gen(function* () {
+  const { log } = yield* Runner.Runner
+  for (const job of ["signal", "child"]) yield* Delivered.send(log, job, `for ${job}`, { id: "webhook-2" })
+  const values = { signal: "for signal", queued: "paid", late: "never came", unread: "came early", parent: "for child" }
+  for (const [job, value] of Object.entries(values))
+    expect(yield* awaitStatus(job, "Succeeded")).toMatchObject({ value })
+  expect(yield* Parcel.status("failed")).toMatchObject({ _tag: "Failed", error: "declined" })
+  expect(yield* Parcel.status("stopped")).toMatchObject({ _tag: "Failed", error: { reason: { _tag: "Stopped" } } })
+  assert.strictEqual(yield* Effect.flip(Parcel.run("failed", { kind: "failed", customer: "failed" })), "declined")
+  yield* continuesSince013
+  assert.sameMembers(ledger, [...writesSince013, "queued: pay"])
 })
 
 describe.each(recordedVersions())("what %s stored", (version) => {
@@ -202,9 +217,23 @@ describe.each(recordedVersions())("what %s stored", (version) => {
     }).pipe(Effect.provide(Layer.provideMerge(invoice(Effect.void), Runner.sqlite(at("cluster.db")))))
   )
 
-  it.runIf(minorVersion >= 13)("continues a Program from each of its waits", async () => {
+  it.runIf(minorVersion === 13)("continues a Program from each of its waits", async () => {
     using _clock = moveClockTo(recordedAtMillis + 3_600_000)
     await Effect.runPromise(Effect.provide(continuesSince013, runnerOn(at("programs.db"))))
+    assert.sameMembers(ledger, writesSince013)
+  })
+
+  it.runIf(minorVersion >= 14)("continues a Program from each of its waits on SQLite", async () => {
+    using _clock = moveClockTo(recordedAtMillis + 3_600_000)
+    await Effect.runPromise(Effect.provide(continuesSince014, parcelRunnerOn(at("programs.db"))))
+  })
+
+  it.runIf(minorVersion >= 14)("continues a Program from each of its waits on PostgreSQL", async () => {
+    await using postgres = await startPostgres()
+    const url = postgres.newDatabase()
+    execFileSync("psql", ["-v", "ON_ERROR_STOP=1", "-f", at("programs.sql"), url])
+    using _clock = moveClockTo(recordedAtMillis + 3_600_000)
+    await Effect.runPromise(Effect.provide(continuesSince014, parcelRunnerOn(url)))
   })
 
   it("prints the same report for the finished plan, and the same outcomes for a new run of it", async () => {

@@ -78,10 +78,13 @@ export const Waiting = Program.make("Waiting", { input: Schema.String, success: 
 const run = (job: string) =>
   Effect.andThen(deposit(job), () => jobs[job]![1](job)).pipe(Effect.map(String), Effect.orDie)
 
-export const runnerOn = (file: string): Layer.Layer<Runner.Runner, unknown> =>
-  Layer.provideMerge(Waiting.layer(run, { tools: [Book] }), Runner.sqlite(file, { drain: 0 }))
+/** `location` is a file of SQLite, or a URL of PostgreSQL. */
+export const runnerOn = (location: string): Layer.Layer<Runner.Runner, unknown> => {
+  const makeRunner = location.startsWith("postgres") ? Runner.postgres : Runner.sqlite
+  return Layer.provideMerge(Waiting.layer(run, { tools: [Book] }), makeRunner(location, { drain: 0 }))
+}
 
-export const record = async (file: string): Promise<void> => {
+export const record = async (location: string): Promise<void> => {
   using _clock = moveClockTo(recordedAtMillis)
   isRecording = true
   const leaveWaiting = Effect.fnUntraced(function* (job: string, wait: Wait) {
@@ -91,5 +94,5 @@ export const record = async (file: string): Promise<void> => {
     if (status?._tag !== wait) throw new Error(`${job} should be ${wait}, but is ${JSON.stringify(status)}`)
   })
   const leaveAllWaiting = Effect.forEach(Object.entries(jobs), ([job, [wait]]) => leaveWaiting(job, wait))
-  await Effect.runPromise(Effect.provide(leaveAllWaiting, runnerOn(file)))
+  await Effect.runPromise(Effect.provide(leaveAllWaiting, runnerOn(location)))
 }

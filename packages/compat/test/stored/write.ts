@@ -22,9 +22,16 @@ import * as Since04 from "./since-0.4.ts"
 import * as Since05 from "./since-0.5.ts"
 import * as Since06 from "./since-0.6.ts"
 import * as Since013 from "./since-0.13.ts"
+import * as Since014 from "./since-0.14.ts"
 
 const at = (file: string) => join(process.argv[2]!, file)
 const anonymise = "UPDATE toolscope_sessions SET host = 'elsewhere', pid = 0"
+
+const dumpDatabase = (url: string, file: string): void => {
+  execFileSync("psql", ["-qc", anonymise, url])
+  const dump = execFileSync("pg_dump", ["--inserts", "--no-owner", url], { encoding: "utf8" })
+  writeFileSync(at(file), dump.replaceAll(/^(--.*|\\.*|SET .*|)\n/gm, ""))
+}
 
 const fill = (log: Chat.Store) =>
   Effect.gen(function* () {
@@ -51,9 +58,7 @@ for (const log of [
   PostgresLog.make(url)
 ])
   await Effect.runPromise(Effect.scoped(Effect.flatMap(log, fill)))
-execFileSync("psql", ["-qc", anonymise, url])
-const dump = execFileSync("pg_dump", ["--inserts", "--no-owner", url], { encoding: "utf8" })
-writeFileSync(at("postgres.sql"), dump.replaceAll(/^(--.*|\\.*|SET .*|)\n/gm, ""))
+dumpDatabase(url, "postgres.sql")
 
 const log = await openLog(at("log.db"))
 await order(log).catch(() => {})
@@ -66,7 +71,13 @@ const runner = Layer.provideMerge(
 )
 await Effect.runPromise(Effect.provide(Effect.andThen(Invoice.start("invoice", 10), hasPaid.await), runner))
 
-await Since013.record(at("programs.db"))
+const urlOfPrograms = postgres.newDatabase()
+for (const location of [at("programs.db"), urlOfPrograms]) {
+  await Since014.record(location)
+  // last, because the next runner would try these jobs again
+  await Since013.record(location)
+}
+dumpDatabase(urlOfPrograms, "programs.sql")
 
 writeFileSync(at("plan.json"), `${JSON.stringify(plan, null, 2)}\n`)
 const command = [

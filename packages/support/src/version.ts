@@ -3,4 +3,4 @@
  *
  * @since 0.2.0
  */
-export const version: string = "0.14.0"
+export const version: string = "0.15.0"

@@ -40,7 +40,7 @@ describe("exit codes", () => {
     const nothing = await toolscope([])
     assert.strictEqual(help.code, 0)
     assert.include(help.stdout, "--journal FILE")
-    assert.strictEqual(version.stdout, "0.14.0\n")
+    assert.strictEqual(version.stdout, "0.15.0\n")
     assert.strictEqual(nothing.code, 2)
   })
 

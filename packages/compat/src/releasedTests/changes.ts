@@ -3,6 +3,6 @@
  */
 import type { Change } from "./judge.ts"
 
-export const lastRelease = { version: "0.13.0", commit: "92b9c07319e53e30fbdcdf7213a2179bfebde26d" } as const
+export const lastRelease = { version: "0.14.0", commit: "7da072dce84750863c6bf2b0a6bde803d53ef0b7" } as const
 
 export const changes: ReadonlyArray<Change> = []

@@ -55,7 +55,7 @@ interface Config {
   readonly rules: { readonly [name: string]: "error" | "warn" }
 }
 
-const meta = { name: "@toolscope/lint", version: "0.14.0" }
+const meta = { name: "@toolscope/lint", version: "0.15.0" }
 const wrapped = Object.fromEntries(rules.map((rule) => [rule.name, wrap(rule)]))
 const recommended: Config = {
   name: "toolscope/recommended",

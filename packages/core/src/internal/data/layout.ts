@@ -14,7 +14,7 @@ import * as Context from "effect/Context"
 import type * as Fiber from "effect/Fiber"
 
 /** Names the shape of `LiveRun`, `Job` and all that they hold. Every minor release may change that shape, so it changes this name. */
-export const layout: string = "0.14"
+export const layout: string = "0.15"
 
 /** The key under which an `AttemptView` holds its private state. */
 export const callerKey: unique symbol = Symbol.for(`@toolscope/core/Attempt/${layout}`)

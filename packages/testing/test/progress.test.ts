@@ -35,3 +35,19 @@ it.each(["everyStep", "everyFault", "everyRace"] as const)(
     assert.isEmpty(await outputOf(name, 0))
   }
 )
+
+it("one long run of everyFault says which it is", async () => {
+  let nowMillis = 0
+  const clock = vi.spyOn(process, "uptime").mockImplementation(() => nowMillis / 1_000)
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true)
+  try {
+    const takeLong = Effect.sync(() => (nowMillis += 20_000))
+    const subject = { setup, start: () => Effect.andThen(takeLong, call), invariant: () => true }
+    await Effect.runPromise(Sweep.everyFault(subject, { only: [] }))
+    const expected = "toolscope: everyFault has made 0 runs, and has been in the run { only: [] } for 20 s\n"
+    assert.deepStrictEqual(write.mock.calls, [[expected]])
+  } finally {
+    clock.mockRestore()
+    write.mockRestore()
+  }
+})

@@ -287,6 +287,37 @@ describe("the coverage of a sweep", () => {
     })
   )
 
+  describe("names the line at which the interruption has landed", () => {
+    type Pool = { open: number }
+    const leak = Effect.fnUntraced(function* (pool: Pool) {
+      pool.open++
+      yield* Effect.sleep(10).pipe(Effect.onInterrupt(() => harmless)) // leaks
+      pool.open--
+    })
+    const harmless = Effect.gen(function* () {
+      for (let i = 0; i < 5; i++) yield* Effect.yieldNow
+    })
+    const call = (handler: Effect.Effect<void>) => Plan.effect(handler, Contract.readOnly)
+    const places: Record<string, (work: Effect.Effect<void>) => Effect.Effect<unknown, unknown>> = {
+      "in a handler": (work) => Fanout.run(call(work)),
+      "in one of two handlers": (work) => Fanout.run(Plan.all([call(work), call(harmless)])),
+      "in the second of two handlers": (work) => Fanout.run(Plan.all([call(harmless), call(work)])),
+      "in the first of two fibers": (work) => Effect.all([work, harmless], { concurrency: 2 }),
+      "in the second of two fibers": (work) => Effect.all([harmless, work], { concurrency: 2 })
+    }
+    for (const [place, run] of Object.entries(places))
+      it.effect(place, () =>
+        Effect.gen(function* () {
+          const program = Effect.fnUntraced(function* (pool: Pool) {
+            yield* run(leak(pool))
+          })
+          const setup = Effect.sync((): Pool => ({ open: 0 }))
+          const sweep = Sweep.everyStep({ setup, program, invariant: ({ open }) => open === 0 })
+          assert.include((yield* Effect.flip(sweep)).message, "// leaks")
+        })
+      )
+  })
+
   it.effect("refuses a program with too many steps, and a step that does not exist", () =>
     Effect.gen(function* () {
       const long = steps(200, [])

@@ -17,7 +17,7 @@ const undoneByRefusalHint =
 const explainSlowWrite = ({ mode, point }: Fault, undoLabels: ReadonlyArray<string>): ReadonlyArray<string> => {
   const undo = `the undo of ${point.label}`
   const hasUndoRun = undoLabels.includes(undo)
-  if (mode === "Program.stop after slow")
+  if (mode === "Program.stop after slow" || mode === "Program.stop before late")
     return hasUndoRun
       ? [`${undo} ran before the answer had come, so its value was None. Does it still find and undo the write?`]
       : [`${point.label} had acted, and nothing undid it. Does it need a compensate, and Fanout.atomic around it?`]

@@ -81,6 +81,6 @@ export const reportMissingSignals = Effect.fnUntraced(function* (
     const fields = `signal, value${isChild ? `, job: ${JSON.stringify(id)}` : ""}`
     if (process.trial.plannedFaultIds.length === 0)
       return yield* failTrial(process, "BadTest", `${text}: pass signals: [{ ${fields} }]`)
-    process.trial.recordEvent(`${text}, which never comes`)
+    process.trial.recordEvent(process.trial.endlessWait ?? `${text}, which never comes`)
   }
 })

@@ -29,6 +29,18 @@ export class SweepProgress {
     this.planned.work += totalWork
   }
 
+  /** Returns a function that a run calls often. It says so if that one run takes long, during which no other line would come. */
+  watchRun(runName: string): () => void {
+    const runStartedAt = uptimeMillis()
+    return () => {
+      const now = uptimeMillis()
+      if (now - Math.max(runStartedAt, this.shownAt) < intervalMillis) return
+      this.shownAt = now
+      const state = `${this.done.runs} runs, and has been in the run ${runName} for ${showDuration(now - runStartedAt)}`
+      process.stderr.write(`toolscope: ${this.sweepName} has made ${state}\n`)
+    }
+  }
+
   recordRun(work = 1): void {
     const { done, planned } = this
     done.runs++

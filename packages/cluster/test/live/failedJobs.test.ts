@@ -7,7 +7,7 @@ import { newFile } from "./files.ts"
 
 const Order = Program.make("Order", { input: Schema.Int, failure: Schema.String })
 
-it.live("a repeated start does not revive it after a deploy, and a run does", () =>
+it.live("neither a start nor a run revives it after a deploy", () =>
   Effect.gen(function* () {
     const [file, paid] = [yield* newFile, [] as Array<number>]
     const withLimit = (limit: number) =>
@@ -22,8 +22,8 @@ it.live("a repeated start does not revive it after a deploy, and a run does", ()
     yield* Effect.gen(function* () {
       yield* Effect.andThen(Order.start("message-1", 150), Effect.sleep("1 second"))
       assert.deepStrictEqual([paid, (yield* Order.status("message-1"))?._tag], [[], "Failed"])
-      yield* Order.run("message-1", 150)
-      assert.deepStrictEqual(paid, [150])
+      assert.strictEqual(yield* Effect.flip(Order.run("message-1", 150)), "too much")
+      assert.isEmpty(paid)
     }).pipe(withLimit(200))
   })
 )

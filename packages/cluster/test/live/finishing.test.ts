@@ -168,7 +168,7 @@ describe("after a deploy", () => {
     })
   )
 
-  it.live("a success runs no code, and a failure returns although its replay diverges", () =>
+  it.live("neither a success nor a failure runs any code again", () =>
     Effect.gen(function* () {
       const file = yield* newFile
       const runs: Array<string> = []
@@ -180,7 +180,7 @@ describe("after a deploy", () => {
       const both = Effect.forEach(["good", "bad"], (input) => Effect.exit(Job.run(input, input)))
       for (const name of ["old", "new"])
         assert.deepStrictEqual(yield* both.pipe(onRunner(release(name), file)), [Exit.void, Exit.fail("declined")])
-      assert.sameMembers([...new Set(runs)], ["old good", "old bad", "new bad"])
+      assert.sameMembers([...new Set(runs)], ["old good", "old bad"])
     })
   )
 

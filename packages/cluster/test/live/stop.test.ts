@@ -103,26 +103,3 @@ it.live("a session that has succeeded keeps its result if a stop comes during it
     yield* Effect.all([Trip.run(id, ""), Effect.all([isHeld.await, Trip.stop(id), mayPass.open])], { concurrency: 2 })
   }).pipe(runner(program))
 })
-
-it.live("a stop holds if a program that had failed now gets further", () => {
-  const { ledger, payment } = tripOf()
-  const { hold, stop } = replayStop()
-  let config: Effect.Effect<void, string> = Effect.fail("down")
-  const step = Session.step("look", Effect.void, { success: Schema.Void })
-  const Fails = Program.make("Trip", { input: Schema.String, failure: Schema.String })
-  const program = Effect.asVoid(Effect.all([step, Effect.suspend(() => config), hold, payment]))
-  return Effect.gen(function* () {
-    yield* Effect.flip(Fails.run(id, ""))
-    config = Effect.void
-    yield* stop
-    yield* Effect.flip(Fails.run(id, ""))
-    assert.isEmpty(ledger)
-  }).pipe(
-    Effect.provide(
-      Layer.provideMerge(
-        Fails.layer(() => program),
-        Runner.sqlite(":memory:")
-      )
-    )
-  )
-})

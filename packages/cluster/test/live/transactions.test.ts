@@ -8,6 +8,7 @@ import { SqlClient } from "effect/sql"
 import { afterAll } from "vitest"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { Program, Runner } from "../../src/index.ts"
+import { Checkout, makeCheckout, onRunner } from "./checkout.ts"
 import { newFile } from "./files.ts"
 
 const postgres = await startPostgres()
@@ -62,7 +63,7 @@ it.live("starts only the job whose transaction commits, and not before", () => {
     const leftOver = yield* sql.withTransaction(
       Effect.forkDetach(Effect.andThen(hasEnded.await, Ship.start("order-5", 5)))
     )
-    assert.include(yield* defectOf(Effect.andThen(hasEnded.open, Fiber.join(leftOver))), "sql.afterCommit")
+    assert.include(yield* defectOf(Effect.andThen(hasEnded.open, Fiber.join(leftOver))), "after withTransaction has returned")
     assert.isUndefined(yield* Ship.status("order-5"))
   }).pipe(withShop(Runner.postgres(url), onPostgres(url), shipped))
 })
@@ -82,7 +83,7 @@ it.live.each([
   const shipped: Array<number> = []
   return Effect.gen(function* () {
     const sql = yield* SqlClient.SqlClient
-    assert.include(yield* defectOf(sql.withTransaction(Ship.start("order-1", 1))), "sql.afterCommit")
+    assert.include(yield* defectOf(sql.withTransaction(Ship.start("order-1", 1))), "after withTransaction has returned")
     yield* sql.withTransaction(sql.afterCommit(Effect.orDie(Ship.start("order-2", 2))))
     yield* awaitShipment("order-2")
     assert.deepStrictEqual([shipped, yield* Ship.status("order-1")], [[2], undefined])
@@ -115,7 +116,7 @@ it.live("refuses a stop at once in a transaction that locks the SQLite file of t
     Effect.gen(function* () {
       const sql = yield* SqlClient.SqlClient
       const cancel = Effect.andThen(sql`CREATE TABLE cancelled (id integer)`, Ship.stop("order-1"))
-      assert.include(yield* defectOf(sql.withTransaction(cancel)), "sql.afterCommit")
+      assert.include(yield* defectOf(sql.withTransaction(cancel)), "after withTransaction has returned")
       assert.isFalse(yield* Ship.stop("order-1"))
     }).pipe(withShop(Runner.sqlite(filename), SqliteClient.layer({ filename }), []))
   )
@@ -126,7 +127,7 @@ it.live("refuses a signal in a transaction, whose rows its job might not see, an
   return Effect.gen(function* () {
     const [sql, { log }] = [yield* SqlClient.SqlClient, yield* Runner.Runner]
     const send = (id: string) => Effect.orDie(Signal.make("paid", Schema.Int).send(log, "order-1", 1, { id }))
-    assert.include(yield* defectOf(sql.withTransaction(send("inside"))), "sql.afterCommit")
+    assert.include(yield* defectOf(sql.withTransaction(send("inside"))), "after withTransaction has returned")
     yield* sql.withTransaction(sql.afterCommit(Effect.asVoid(send("after"))))
     assert.deepStrictEqual(
       (yield* Signal.unread(log, "order-1")).map(({ id }) => id),
@@ -182,4 +183,30 @@ it.live("says why a transaction cannot store the request", () => {
       assert.include((yield* Effect.flip(sql.withTransaction(start))).message, why)
     }
   }).pipe(withShop(Runner.postgres(url), onPostgres(url), []))
+})
+
+it.live("refuses an answer, a denial and a stop in a transaction, so that a rollback leaves the job as it was", () => {
+  const { live, payers } = makeCheckout()
+  return Effect.gen(function* () {
+    const [sql, { log }] = [yield* SqlClient.SqlClient, yield* Runner.Runner]
+    const order = { user: "ada", cents: 500 }
+    yield* Effect.flip(Checkout.run("order-1", order))
+    const question = (yield* Session.questions(log, "order-1"))[0]!.id
+    const calls: ReadonlyArray<readonly [string, Effect.Effect<unknown, unknown, Runner.Runner>]> = [
+      ["an answer", Session.answer(log, "order-1", question, true)],
+      ["a denial", Session.deny(log, "order-1", question)],
+      ["a stop", Session.stop(log, "order-1")],
+      ["a stop", Checkout.stop("order-1")]
+    ]
+    for (const [what, call] of calls)
+      assert.strictEqual(
+        yield* defectOf(sql.withTransaction(call)),
+        `Error: ${what} is inside an SQL transaction, whose rollback would not take it back: make this call after withTransaction has returned`
+      )
+    assert.strictEqual((yield* Checkout.status("order-1"))?._tag, "AwaitsAnswer")
+
+    yield* Effect.andThen(sql.withTransaction(sql`SELECT 1`), Session.answer(log, "order-1", question, true))
+    yield* Checkout.runToEnd("order-1", order)
+    assert.deepStrictEqual(payers, ["ada"])
+  }).pipe(onRunner(live), Effect.provide(SqliteClient.layer({ filename: ":memory:" })))
 })

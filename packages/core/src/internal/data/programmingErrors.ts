@@ -9,7 +9,7 @@ const languageErrorNames = new Set(["TypeError", "ReferenceError", "RangeError",
 
 /** `fetch` reports a network failure as a `TypeError`, in the words of its runtime. */
 const networkFailureMessage =
-  /^(?:fetch failed|terminated$|failed to fetch|load failed|network ?error|network request failed|error sending request|unable to connect|the socket connection was closed)/i
+  /^(?:fetch failed|terminated$|failed to fetch|load failed|network ?error|network request (?:failed|timed out)|error sending request|unable to connect|the socket connection was closed)/i
 
 /** A service that is down often sends a page of HTML in place of its JSON. */
 const isInvalidJson = ({ message, name }: Error): boolean => name === "SyntaxError" && /\bJSON\b/.test(message)

@@ -73,13 +73,22 @@ const describeWaitAfterFailure = ({ records, ticks }: StoredJob): JobWait | unde
   return { for: wait.for, why: wait.why, ...due }
 }
 
+/** A stop may have to wait for an undo, or for a call of a finalizer. An earlier wait has ended with the stop. */
+const describeStop = (job: StoredJob): JobWait => {
+  const stoppedAt = job.mail.find(isStopMark)?.at ?? Infinity
+  const hasWaitedSince = (findWait(job.records, job.ticks)?.since ?? -Infinity) > stoppedAt
+  const wait = hasWaitedSince ? describeWaitAfterFailure(job) : undefined
+  const why = "It is being stopped, and has yet to undo its writes"
+  return wait === undefined ? { for: "run", why } : { ...wait, why: `${why}. ${wait.why}` }
+}
+
 const isOpenQuestion = ({ closed, question }: Inbox.Entry): boolean => question !== undefined && closed === undefined
 
 const maxLinks = 10
 
 const findJobWait = (job: StoredJob): JobWait | undefined => {
   const { entries, mail, ticks } = job
-  if (mail.some(isStopMark)) return { for: "run", why: "It was stopped, and has yet to undo its writes" }
+  if (mail.some(isStopMark)) return describeStop(job)
   const asking = entries.filter(isOpenQuestion)
   const { rest, wakeAt } = findRestTick(ticks) ?? {}
   if (asking.length > 0) {

@@ -3,8 +3,9 @@
  *
  * **Only an end that is known to be good is complete.** A provider may break a response off, or mark its call as invalid,
  * and still answer with status 200. Such a response is discarded, and the same request is sent again, as after any temporary error.
+ * A reason that we do not know may well come again, as `model_context_window_exceeded` does. So it gets one more request, and is no outage.
  */
-import type { Response } from "../../effectAi.ts"
+import { AiError, type Response } from "../../effectAi.ts"
 
 /** Providers and gateways spell one reason in several ways, such as `end_turn`, `endTurn` and `END_TURN`. */
 const normalize = (reason: string): string => reason.toLowerCase().replaceAll(/[^a-z]/g, "")
@@ -36,5 +37,18 @@ export const isCompleteReason = (reason: Response.FinishReason): boolean =>
 export const isLimitReason = (reason: Response.FinishReason): boolean =>
   reason === "length" || reason === "content-filter"
 
+const failedResponsePrefix = "the provider ended the answer with the reason "
+
 export const describeFailedResponse = (reason: string): string =>
-  `the provider ended the answer with the reason ${JSON.stringify(reason)}, so its text or its calls may be incomplete or invalid`
+  `${failedResponsePrefix}${JSON.stringify(reason)}, so its text or its calls may be incomplete or invalid`
+
+/** This error is not retryable, so no job waits for it to pass. */
+export const unknownReasonError = (ownReason: string): AiError.AiError => {
+  const reason = new AiError.InvalidResponseError({ description: describeFailedResponse(ownReason) })
+  return AiError.make({ module: "LanguageModel", method: "streamText", reason })
+}
+
+export const isUnknownReasonError = (error: unknown): boolean =>
+  AiError.isAiError(error) &&
+  error.reason._tag === "InvalidResponseError" &&
+  error.reason.description.startsWith(failedResponsePrefix)

@@ -1,9 +1,13 @@
 /**
- * After a downtime, a job and its child may both be due. The parent goes first, because its timeout or its stop may be
- * about to stop that child. Otherwise it would report a timeout, and the child would pay all the same.
+ * After a downtime, an order and the payment that it runs as a child may both be due: the order's timeout has passed, and a
+ * late yes has come for the payment. The order goes first. Otherwise it would report a timeout, and its child would pay all the same.
+ *
+ * The child waits until the log shows what the order has decided, however slow that is: either the child is stopped, or
+ * the order has ended, or it waits for the child again. The same holds for every job above the order.
  */
-import { isStopMark } from "@toolscope/core/internal/shared/inbox"
-import { findRestTick, isRestTick, listParents } from "@toolscope/core/internal/shared/runners"
+import { findWaitAfterFailure, isStopMark, readRecords } from "@toolscope/core/internal/shared/inbox"
+import { endsSleep, findRestTick, isRestTick, listParents, type Tick } from "@toolscope/core/internal/shared/runners"
+import { findAwaitedNow } from "@toolscope/core/internal/shared/signals"
 import type { LogError } from "@toolscope/core/Log"
 import type { SqlLog } from "@toolscope/durable"
 import * as Cache from "effect/Cache"
@@ -14,71 +18,125 @@ import * as Effect from "effect/Effect"
 import { Runner } from "../Runner.ts"
 import { withRealSleeps } from "./pollClock.ts"
 import { RunnerPlaces } from "./requests/places.ts"
-import { isUnfinished, readJob, type StoredJob } from "./storedJob.ts"
+import { findRequest, isUnfinished, readJob, type StoredJob } from "./storedJob.ts"
 
-/** Within this time, a parent that has woken has sent its stops. */
-const pauseMillis = 500
+const pollMillis = 500
 
+/** What the log says of an unfinished job that waits, or has waited, for children. */
 interface Ancestor {
   readonly parents: ReadonlyArray<string>
-  /** When its last wait has ended, or will end by itself. */
+  readonly awaitedChildren: ReadonlySet<string>
+  readonly isStopping: boolean
+  /** Whether a runner continues it by itself. A job that has diverged or died needs a person. */
+  readonly canRun: boolean
+  /** Whether a process has its session open. */
+  readonly isRunning: boolean
+  /** When the first sleep and the first timeout of its last wait end. */
   readonly dueAt: number
-  /** Whether it has run since. */
+  readonly timeoutAt: number
+  /** Whether it has stored anything since that wait began. */
   readonly hasWoken: boolean
+  /** Whether it has since ended a sleep, and then begun other work. */
+  readonly hasMovedOn: boolean
 }
 
-export type Ancestors = Cache.Cache<string, Ancestor>
-
-const unreadable: Ancestor = { parents: [], dueAt: Infinity, hasWoken: false }
+/** Has `undefined` for a job that has ended. */
+export type Ancestors = Cache.Cache<string, Ancestor | undefined>
 
 const listParentIds = ({ records }: StoredJob): ReadonlyArray<string> => listParents(records).map(({ job }) => job)
 
-const toAncestor = (job: StoredJob): Ancestor => {
-  const parents = listParentIds(job)
-  if (!isUnfinished(job)) return { parents, dueAt: Infinity, hasWoken: false }
-  if (job.mail.some(isStopMark)) return { parents, dueAt: 0, hasWoken: false }
-  const dueAt = job.ticks.findLast(isRestTick)?.wakeAt ?? Infinity
-  return { parents, dueAt, hasWoken: findRestTick(job.ticks) === undefined }
+const hasBegunWorkAfterSleep = (ticks: ReadonlyArray<Tick>): boolean => {
+  const events = ticks.flatMap(({ parts }) => parts)
+  const sleepEndIndex = events.findIndex(endsSleep)
+  return sleepEndIndex !== -1 && events.slice(sleepEndIndex + 1).some(({ opened }) => opened !== undefined)
 }
+
+const readAncestor = Effect.fnUntraced(function* (
+  log: SqlLog.SqlLog,
+  id: string
+): Effect.fn.Return<Ancestor | undefined, LogError> {
+  const job = yield* readJob(log, id)
+  if (!isUnfinished(job)) return undefined
+  const { mail, ticks } = job
+  const records = yield* readRecords(log, id)
+  const lastWaitIndex = ticks.findLastIndex(isRestTick)
+  const lastWait = ticks[lastWaitIndex]
+  return {
+    parents: listParentIds(job),
+    awaitedChildren: new Set(findAwaitedNow(id, ticks, mail, records).children),
+    isStopping: mail.some(isStopMark),
+    canRun: findRequest(job) !== undefined && findWaitAfterFailure(records, ticks)?.for !== "operator",
+    isRunning: job.isTaken === true,
+    dueAt: lastWait?.wakeAt ?? Infinity,
+    timeoutAt: lastWait?.rest?.timeoutAt ?? Infinity,
+    hasWoken: findRestTick(ticks) === undefined,
+    hasMovedOn: hasBegunWorkAfterSleep(ticks.slice(lastWaitIndex + 1))
+  }
+})
 
 /** A parent of many children has a long log, so they share a read of it. One that cannot be read holds up no child. */
 export const makeAncestors = (log: SqlLog.SqlLog): Effect.Effect<Ancestors> =>
   Cache.make({
     capacity: 1_000,
-    timeToLive: pauseMillis / 2,
-    lookup: (id) => Effect.match(readJob(log, id), { onSuccess: toAncestor, onFailure: () => unreadable })
+    timeToLive: pollMillis / 2,
+    lookup: (id) => Effect.orElseSucceed(readAncestor(log, id), () => undefined)
   })
 
-const listDueAncestors = Effect.fnUntraced(function* (
+/**
+ * - `comes`: the parent has yet to run, or has given its child up and is about to stop it.
+ * - `mayNeverCome`: the parent cannot run, or may itself be waiting for this child, as in a finalizer or beside other work.
+ */
+type PendingDecision = "comes" | "mayNeverCome"
+
+/** Returns `undefined` if the parent has nothing to decide about this child. */
+const findPendingDecision = (parent: Ancestor, child: string, now: number): PendingDecision | undefined => {
+  if (parent.isStopping) return "mayNeverCome"
+  if (parent.dueAt > now) return undefined
+  const awaitsChild = parent.awaitedChildren.has(child)
+  // a parent that stays busy stores no new wait
+  if (awaitsChild && parent.hasMovedOn && parent.timeoutAt > now) return undefined
+  const isAboutToStopChild = parent.isRunning && !awaitsChild
+  return parent.canRun && (!parent.hasWoken || isAboutToStopChild) ? "comes" : "mayNeverCome"
+}
+
+const listPendingDecisions = Effect.fnUntraced(function* (
   ancestors: Ancestors,
-  child: StoredJob
-): Effect.fn.Return<ReadonlyArray<Ancestor>, never, Runner> {
+  job: StoredJob
+): Effect.fn.Return<ReadonlyArray<PendingDecision>, never, Runner> {
   const withRealClock = Effect.provideService(Clock.Clock, Context.get((yield* Runner).cluster, Clock.Clock))
-  const due: Array<Ancestor> = []
-  // a set also visits what is added to it meanwhile
-  const ids = new Set(listParentIds(child))
-  for (const id of ids) {
-    const ancestor = yield* withRealClock(Cache.get(ancestors, id))
-    if (ancestor.dueAt <= (yield* Clock.currentTimeMillis)) due.push(ancestor)
-    for (const parent of ancestor.parents) ids.add(parent)
-  }
-  return due
+  const now = yield* Clock.currentTimeMillis
+  const decisions: Array<PendingDecision> = []
+  // a map also visits what is added to it meanwhile
+  const parentsByChild = new Map([[job.id, listParentIds(job)]])
+  for (const [child, parentIds] of parentsByChild)
+    for (const id of parentIds) {
+      const parent = yield* withRealClock(Cache.get(ancestors, id))
+      if (parent === undefined) continue
+      const decision = findPendingDecision(parent, child, now)
+      if (decision !== undefined) decisions.push(decision)
+      // the jobs above a stopped one have no more to say
+      if (!parent.isStopping) parentsByChild.set(id, parent.parents)
+    }
+  return decisions
 })
 
-/** Returns whether the job has waited. A parent that cannot run, as after a divergence, holds it up for two leases. */
+/** Returns whether the job has waited. For a decision that may never come, it waits at most two leases. */
 export const letOverdueParentsGoFirst = Effect.fnUntraced(function* (
   ancestors: Ancestors,
   job: StoredJob
 ): Effect.fn.Return<boolean, LogError, Runner> {
   if (listParents(job.records).length === 0 || !isUnfinished(job) || job.mail.some(isStopMark)) return false
-  let due = yield* listDueAncestors(ancestors, job)
-  if (due.length === 0) return false
+  let decisions = yield* listPendingDecisions(ancestors, job)
+  if (decisions.length === 0) return false
   const { cluster, lease, log } = yield* Runner
-  const pause = Context.get(cluster, RunnerPlaces).lendDuring(withRealSleeps(Effect.sleep(pauseMillis)))
-  for (let leftMillis = 2 * Duration.toMillis(lease); leftMillis > 0; leftMillis -= pauseMillis) {
+  const pause = Context.get(cluster, RunnerPlaces).lendDuring(withRealSleeps(Effect.sleep(pollMillis)))
+  let patienceMillis = 2 * Duration.toMillis(lease)
+  while (decisions.length > 0 && patienceMillis > 0) {
     yield* pause
-    if (due.every(({ hasWoken }) => hasWoken) || (yield* readJob(log, job.id)).mail.some(isStopMark)) break
-    due = yield* listDueAncestors(ancestors, job)
+    if (!decisions.includes("comes")) patienceMillis -= pollMillis
+    const child = yield* readJob(log, job.id)
+    if (child.mail.some(isStopMark) || !isUnfinished(child)) break
+    decisions = yield* listPendingDecisions(ancestors, child)
   }
   return true
 })

@@ -8,11 +8,11 @@ import { awaitStatus, makeAlerts, onRunner, until } from "./checkout.ts"
 const Letter = Program.make("Letter", { input: Schema.Void, success: Schema.String })
 
 /** Serves this code, and collects what its runner logs and alerts. */
-const serve = (code: Effect.Effect<string, unknown>) => {
+const serve = (code: Effect.Effect<unknown, unknown>) => {
   const lines: Array<string> = []
   const logger = Logger.make(({ cause, message }) => void lines.push(`${String(message)}\n${Cause.pretty(cause)}`))
   const { alerts, onPerson } = makeAlerts()
-  const layer = Letter.layer(() => Effect.orDie(code), { inbox: { onPerson, waitFor: "1 second" } })
+  const layer = Letter.layer(() => Effect.orDie(Effect.map(code, String)), { inbox: { onPerson, waitFor: "1 second" } })
   const findLines = (text: string) => lines.filter((line) => line.includes(text))
   return { alerts, findLines, run: onRunner(Layer.provide(layer, Logger.layer([logger]))) }
 }
@@ -27,17 +27,21 @@ const whyOf = (id: string) =>
   Effect.map(Letter.status(id), (status) => (status !== undefined && "why" in status ? status.why : ""))
 
 const asStep = (code: Effect.Effect<string>) => Session.step("greet", code, { success: Schema.String })
-const read = <E>(code: Effect.Effect<string, E>) => Tool.make("greet", { contract: Contract.readOnly, handler: () => code })
-const inComposite = <E>(code: Effect.Effect<string, E>) => {
+const read = (code: Effect.Effect<string, unknown>) =>
+  Tool.make("greet", { contract: Contract.readOnly, failure: Schema.Unknown, handler: () => code })
+const inRead = (code: Effect.Effect<string, unknown>): Effect.Effect<unknown, unknown> => Fanout.call(read(code))
+const inComposite: typeof inRead = (code) => {
   const Greet = read(code)
-  return Fanout.call(Tool.composite("outer", { tools: [Greet], handler: () => Fanout.call(Greet) }))
+  return Fanout.call(
+    Tool.composite("outer", { tools: [Greet], failure: Schema.Unknown, handler: () => Fanout.call(Greet) })
+  )
 }
 
 describe.concurrent("a bug", () => {
-  const places: Record<string, (code: Effect.Effect<string>) => Effect.Effect<string, unknown>> = {
+  const places: Record<string, (code: Effect.Effect<string>) => Effect.Effect<unknown, unknown>> = {
     "the job's code": (code) => code,
     "a step": asStep,
-    "a read": (code) => Fanout.call(read(code)),
+    "a read": inRead,
     "a read of a composite tool": inComposite
   }
 
@@ -46,7 +50,9 @@ describe.concurrent("a bug", () => {
     let payments = 0
     const greetCustomer = () => `Dear ${customer!.timeout}`
     const Pay = Tool.make("pay", { contract: Contract.request(), handler: () => Effect.sync(() => ++payments) })
-    const { alerts, findLines, run } = serve(Effect.andThen(Fanout.call(Pay), places[place]!(Effect.sync(greetCustomer))))
+    const { alerts, findLines, run } = serve(
+      Effect.andThen(Fanout.call(Pay), places[place]!(Effect.sync(greetCustomer)))
+    )
     return Effect.gen(function* () {
       const message = yield* messageOfRun("letter")
       assert.include(message, "reading 'timeout'")
@@ -56,7 +62,7 @@ describe.concurrent("a bug", () => {
 
       assert.strictEqual(yield* messageOfRun("letter"), message)
       assert.lengthOf(findLines("job letter has died"), 1)
-      assert.match(findLines("job letter has died")[0]!, /at .*mending\.test\.ts:\d+/)
+      assert.match(findLines("job letter has died")[0]!, /at greetCustomer \(.*mending\.test\.ts.*:\d+/)
 
       customer = { timeout: "Ada" }
       yield* Letter.start("letter", undefined)
@@ -149,11 +155,13 @@ describe.concurrent("the words of an error", () => {
     ["the search has failed", new Error("request timed out"), "found"]
   ]
 
-  for (const [place, call] of [["a read", (code) => Fanout.call(read(code))], ["a composite tool", inComposite]] as const satisfies ReadonlyArray<readonly [string, (code: Effect.Effect<string, NotFound>) => unknown]>)
+  for (const [place, call] of Object.entries({ "a read": inRead, "a composite tool": inComposite }))
     it.live.each(cases)(`of ${place}: "%s" with the cause %s ends as %s`, ([message, cause, result]) => {
       let requests = 0
-      const search = Effect.suspend(() => (++requests === 1 ? new NotFound({ message, cause }) : Effect.succeed("found")))
-      const { run } = serve(Effect.catchTag(call(search), "NotFound", ({ _tag }) => Effect.succeed(_tag)))
+      const search = Effect.suspend(() =>
+        ++requests === 1 ? new NotFound({ message, cause }) : Effect.succeed("found")
+      )
+      const { run } = serve(Effect.catch(call(search), (error) => Effect.succeed(Object(error)._tag)))
       return run(Effect.map(Letter.runToEnd("letter", undefined), (value) => assert.strictEqual(value, result)))
     })
 

@@ -81,7 +81,7 @@ describe.concurrent("a purchase", () => {
       yield* twoRounds
       assert.deepStrictEqual(
         alerts.map(({ error, kind, why }) => [kind, error, why]),
-        [["undo", "409", "its job could not undo it"]]
+        [["undo", "409", "its job could not undo it. To let the runner try again, add its tool to the option tools"]]
       )
       const undoId = alerts[0]!.id
       yield* Inbox.retry(log, undoId)

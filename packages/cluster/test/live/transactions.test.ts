@@ -63,7 +63,10 @@ it.live("starts only the job whose transaction commits, and not before", () => {
     const leftOver = yield* sql.withTransaction(
       Effect.forkDetach(Effect.andThen(hasEnded.await, Ship.start("order-5", 5)))
     )
-    assert.include(yield* defectOf(Effect.andThen(hasEnded.open, Fiber.join(leftOver))), "after withTransaction has returned")
+    assert.include(
+      yield* defectOf(Effect.andThen(hasEnded.open, Fiber.join(leftOver))),
+      "after withTransaction has returned"
+    )
     assert.isUndefined(yield* Ship.status("order-5"))
   }).pipe(withShop(Runner.postgres(url), onPostgres(url), shipped))
 })

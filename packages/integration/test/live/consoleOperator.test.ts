@@ -235,7 +235,7 @@ describe.each([
     await other.getByText("Stop this job").click()
     await expectAccessible(other)
     await press(other, "Stop it for good")
-    await sees(other, "It was stopped, and has yet to undo its writes. Your application must run it again.")
+    await sees(other, "It is being stopped, and has yet to undo its writes. Your application must run it again.")
     await sees(page, "Withdrawn: its job was stopped")
     await runJob()
     await sees(other, "by Grace, at")

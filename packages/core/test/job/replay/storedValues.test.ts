@@ -103,13 +103,13 @@ it.effect("a step reports the error of one of its calls as a failure, not as a d
   })
 )
 
-it.effect("the defect of a step names the step, and says that a corrected step will not run", () =>
+it.effect("the defect of a step names the step, and says when a corrected step will run", () =>
   Effect.gen(function* () {
     const log = Log.memory()
     for (const effect of [Effect.promise(() => Promise.reject(new Error("offline"))), Effect.void]) {
       const run = Session.run(Session.step("ask", effect, { success: Schema.Void }), { id: "s", log })
       const { cause, message } = (yield* Effect.catchDefect(run, Effect.succeed)) as Error
-      assert.match(message, /^step "ask" died: .*offline.* does not run again/)
+      assert.match(message, /^step "ask" died: .*offline.* runs again after Session.retry/)
       assert.strictEqual((cause as Error).message, "offline")
     }
   })

@@ -12,13 +12,15 @@ import type { Engine, LiveRun } from "../state/liveRun.ts"
 export const undoneTooEarlyMessage =
   "its undo has run, but its request may still land: lower landsWithin, or raise undo"
 
-const outermostOf = (live: LiveRun): LiveRun => (live.caller === undefined ? live : outermostOf(live.caller.live))
+export const outermostOf = (live: LiveRun): LiveRun =>
+  live.caller === undefined ? live : outermostOf(live.caller.live)
 
-/** The milliseconds by which an undo limit of `limitMillis` over these runs grows. It at most doubles. */
+/** The milliseconds by which an undo limit of `limitMillis` over these runs grows. Landings at most double it, and an outage has its own end. */
 export const undoExtensionMillis = (runs: ReadonlyArray<LiveRun>, limitMillis: number): number => {
   const trees = [...new Set(runs.map(outermostOf))]
   const waitedMillis = trees.reduce((sum, { landingWaits }) => sum + (landingWaits?.undoMillis ?? 0), 0)
-  return Math.min(waitedMillis, limitMillis)
+  const outageMillis = trees.reduce((sum, live) => sum + (live.engine.job?.heldUndos.waitedMillisIn(live) ?? 0), 0)
+  return Math.min(waitedMillis, limitMillis) + outageMillis
 }
 
 /** Calls `onElapsed` after `millis` and the extension, which may grow meanwhile. */

@@ -23,6 +23,7 @@ export const prefetchJobs = Effect.fnUntraced(function* (
   log: SqlLog.SqlLog,
   rows: ReadonlyArray<JobRow>
 ): Effect.fn.Return<SqlLog.SqlLog, LogError> {
+  if (rows.length === 0) return log
   const rowsById = new Map(rows.map((row) => [row.session, row]))
   const names = rows.flatMap(({ session }) => [session, programMailboxOf(session), inboxMailboxOf(session)])
   const store = storeOf(log)
@@ -37,7 +38,7 @@ export const prefetchJobs = Effect.fnUntraced(function* (
   const prefetched: SqlLog.SqlLog = {
     ...log,
     read: (id) => {
-      const prefetchedTicks = ticks.get(id) ?? (rowsById.get(id)?.hasTicks === false ? [] : undefined)
+      const prefetchedTicks = ticks.get(id) ?? (rowsById.get(id)?.tickCount === 0 ? [] : undefined)
       return prefetchedTicks === undefined ? log.read(id) : Effect.succeed(prefetchedTicks)
     },
     mail: (name) => (mailByName.has(name) ? Effect.succeed(mailByName.get(name)!) : log.mail(name)),

@@ -11,9 +11,10 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { Runner } from "../../Runner.ts"
 import { Served } from "../served.ts"
-import { readStatus } from "../status.ts"
+import { decodeFinalStatus, readStatusOfJob } from "../status.ts"
 import { findRequest, readJob } from "../storedJob.ts"
 import { findOwnerDigest, makeUntypedDefinition, maxConcurrentReads, prefetchJobs } from "./batch.ts"
+import { type FinishedJob, readFinishedJobs } from "./finished.ts"
 import { Rows } from "./rows.ts"
 
 const batchSize = 200
@@ -30,31 +31,53 @@ export const keepIndexCurrent = (runner: Runner["Service"], ownProgram: string):
   const isOurs = ({ changed, position, session }: JobRow): boolean =>
     unreadable.get(position) !== changed && sharding.hasShardId(sharding.getShardId(EntityId.make(session), "default"))
 
-  const derive = Effect.fnUntraced(function* (row: JobRow) {
+  const { programs: servedPrograms } = Context.get(runner.cluster, Served)
+  const definitionOf = (program: string) => {
+    if (!definitions.has(program)) definitions.set(program, makeUntypedDefinition(program))
+    return definitions.get(program)!
+  }
+
+  /** Otherwise only the first tick of the job says whether it has an owner. */
+  const hasNoOwner = ({ first: { program } }: FinishedJob): boolean =>
+    servedPrograms.has(program) && servedPrograms.get(program)?.findOwner === undefined
+
+  const deriveFinished = (row: JobRow, { first: { program, request }, id, reply }: FinishedJob) =>
+    Effect.map(decodeFinalStatus(definitionOf(program), id, request, reply), ({ _tag }) => [
+      { ...row, program, status: _tag, owner: "" }
+    ])
+
+  const derive = Effect.fnUntraced(function* (row: JobRow, finished: FinishedJob | undefined) {
+    if (finished !== undefined) return yield* deriveFinished(row, finished)
     const job = yield* readJob((yield* Runner).log, row.session)
     const program = findRequest(job)?.program
     if (program === undefined) return []
-    if (!definitions.has(program)) definitions.set(program, makeUntypedDefinition(program))
-    const status = yield* readStatus(definitions.get(program)!, row.session)
+    const status = yield* readStatusOfJob(definitionOf(program), job)
     if (status === undefined) return []
     return [{ ...row, program, status: status._tag, owner: yield* findOwnerDigest(runner, jobRows, job) }]
   })
 
-  const deriveOrSkip = (row: JobRow) =>
-    Effect.catchCause(derive(row), (cause) => {
+  const deriveOrSkip = (row: JobRow, finished: FinishedJob | undefined) =>
+    Effect.catchCause(derive(row, finished), (cause) => {
       const isAway = cause.reasons.some((one) => one._tag === "Fail" && one.error.reason._tag === "Unavailable")
       if (!isAway) unreadable.set(row.position, row.changed)
       return Effect.succeed([])
     })
 
   const index = Effect.fnUntraced(function* (rows: ReadonlyArray<JobRow>) {
-    const log = yield* prefetchJobs(runner.log, rows)
-    const derived = Effect.forEach(rows, deriveOrSkip, { concurrency: maxConcurrentReads })
+    const allFinished = yield* readFinishedJobs(runner.log, rows)
+    const finished = new Map([...allFinished].filter(([, job]) => hasNoOwner(job)))
+    const log = yield* prefetchJobs(
+      runner.log,
+      rows.filter(({ session }) => !finished.has(session))
+    )
+    const derived = Effect.forEach(rows, (row) => deriveOrSkip(row, finished.get(row.session)), {
+      concurrency: maxConcurrentReads
+    })
     yield* jobRows.store((yield* Effect.provideService(derived, Runner, { ...runner, log })).flat())
   })
 
   const round = Effect.gen(function* () {
-    const programs = [...Context.get(runner.cluster, Served).programs.keys()]
+    const programs = [...servedPrograms.keys()]
     if (programs[0] !== ownProgram) return
     for (let below = Number.MAX_SAFE_INTEGER; ;) {
       const rows = yield* jobRows.outdated(programs, below, batchSize)

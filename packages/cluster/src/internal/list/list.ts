@@ -13,9 +13,10 @@ import { ProgramError } from "../../ProgramError.ts"
 import { Runner } from "../../Runner.ts"
 import type { Definition } from "../definition.ts"
 import { toProgramError } from "../send.ts"
-import { readStatus, type Status } from "../status.ts"
+import { decodeFinalStatus, readStatusOfJob, type Status } from "../status.ts"
 import { findRequest, readJob } from "../storedJob.ts"
 import { findOwnerDigest, hasBegunWithOwner, maxConcurrentReads, prefetchJobs } from "./batch.ts"
+import { type FinishedJob, readFinishedJobs } from "./finished.ts"
 import { Rows } from "./rows.ts"
 
 type Tag = Status<unknown, unknown, unknown>["_tag"]
@@ -73,6 +74,26 @@ const findMistake = (options: ListOptions, statuses: ReadonlyArray<string> = [])
   return Number.isSafeInteger(after) && after >= 0 ? undefined : `after must be the next of a page, got ${after}`
 }
 
+/** Returns the error of a job whose input or result cannot be decoded. */
+const keepIfStatusFits = <I, A, E>(
+  id: string,
+  readStatus: Effect.Effect<Status<I, A, E> | undefined, ProgramError | LogError, Runner>,
+  statuses: JobFilter["statuses"]
+) =>
+  Effect.map(Effect.catchTag(readStatus, "ProgramError", Effect.succeed), (status) => {
+    if (status === undefined || status instanceof ProgramError) return status
+    return statuses === undefined || statuses.includes(status._tag) ? { id, ...status } : undefined
+  })
+
+const decodeIfMatching = <I, A, E>(
+  definition: Definition<I, A, E>,
+  { statuses }: JobFilter,
+  { first, id, reply }: FinishedJob
+) =>
+  first.program === definition.name
+    ? keepIfStatusFits(id, decodeFinalStatus(definition, id, first.request, reply), statuses)
+    : Effect.undefined
+
 /** Returns the job of a row if it passes the filter, and an error if it may, but cannot be read. */
 const readIfMatching = Effect.fnUntraced(
   function* <I, A, E>(definition: Definition<I, A, E>, jobRows: JobRows, { owner, statuses }: JobFilter, row: JobRow) {
@@ -86,9 +107,7 @@ const readIfMatching = Effect.fnUntraced(
         jobRows.digestsOf(owner).includes((yield* findOwnerDigest(runner, jobRows, job)) ?? row.owner ?? "")
       if (!isOwned) return undefined
     }
-    const status = yield* Effect.catchTag(readStatus(definition, id), "ProgramError", Effect.succeed)
-    if (status === undefined || status instanceof ProgramError) return status
-    return statuses === undefined || statuses.includes(status._tag) ? { id, ...status } : undefined
+    return yield* keepIfStatusFits(id, readStatusOfJob(definition, job), statuses)
   },
   (effect, { name }, { digestsOf }, { owner }, row) =>
     Effect.catchIf(
@@ -124,8 +143,19 @@ export const listJobs = Effect.fnUntraced(function* <I, A, E>(
   // One more row shows whether a next page exists. If many candidates do not fit, read more at once.
   for (let size = limit + 1; ; size = Math.max(size, Math.min(2 * size, maxLimit))) {
     const rows = yield* jobRows.candidates(filter, below, size)
-    const log = yield* prefetchJobs(runner.log, rows)
-    const matchingJobs = yield* Effect.forEach(rows, (row) => readIfMatching(definition, jobRows, filter, row), {
+    // only the first tick of a job proves who owns it
+    const finished = yield* readFinishedJobs(runner.log, owner === undefined ? rows : [])
+    const log = yield* prefetchJobs(
+      runner.log,
+      rows.filter(({ session }) => !finished.has(session))
+    )
+    const readRow = (row: JobRow) => {
+      const job = finished.get(row.session)
+      return job === undefined
+        ? readIfMatching(definition, jobRows, filter, row)
+        : decodeIfMatching(definition, filter, job)
+    }
+    const matchingJobs = yield* Effect.forEach(rows, readRow, {
       concurrency: maxConcurrentReads
     }).pipe(Effect.provideService(Runner, { ...runner, log }))
     for (const [i, one] of matchingJobs.entries()) {

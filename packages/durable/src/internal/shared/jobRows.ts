@@ -23,9 +23,9 @@ export interface JobRow {
   readonly program: string | null
   readonly status: string | null
   readonly owner: string | null
-  /** These two are not in the index. They spare the reader of a job two statements. */
+  /** These two are not in the index. They spare the reader of a job further statements. */
   readonly incarnation: number | undefined
-  readonly hasTicks: boolean
+  readonly tickCount: number
 }
 
 /** Drivers return a `bigint` in different forms. */
@@ -94,17 +94,17 @@ const makeJobRows = (sql: SqlClient, hasIndex: boolean, secrets: ReadonlyArray<s
       ([from, where]) => sql`SELECT * FROM (SELECT position, session, changed, program, status, owner FROM ${from}
         WHERE ${where} AND position < CAST(${below} AS bigint) ${newest}) AS part`
     )
-    const rows = sql<Omit<JobRow, "hasTicks" | NumberColumn> & Record<NumberColumn | "tick", unknown>>`
-      SELECT job.*, (SELECT seq FROM toolscope_ticks WHERE session = job.session AND seq = 0) AS tick,
+    const rows = sql<Omit<JobRow, NumberColumn | "tickCount"> & Record<NumberColumn | "ticks", unknown>>`
+      SELECT job.*, (SELECT MAX(seq) + 1 FROM toolscope_ticks WHERE session = job.session) AS ticks,
         (SELECT asked FROM toolscope_mail WHERE session = job.session AND question = '' LIMIT 1) AS incarnation
       FROM (${sql.join(" UNION ", false)(parts)} ${newest}) AS job ORDER BY position DESC`
     return Effect.map(runIdempotent(hasIndex ? rows : withLongTimeLimit(rows)), (rows) =>
-      rows.map(({ changed, incarnation, position, tick, ...row }) => ({
+      rows.map(({ changed, incarnation, position, ticks, ...row }) => ({
         ...row,
         position: Number(position),
         changed: Number(changed),
         incarnation: incarnation === null ? undefined : Number(incarnation),
-        hasTicks: tick !== null
+        tickCount: Number(ticks)
       }))
     )
   }

@@ -26,6 +26,8 @@ const groups = {
     memory: [["--expose-gc", "--conditions=@toolscope/source", "packages/agent/test/bench/memory.ts"]],
     messages: built("packages/bench/storage/messages.ts"),
     quotas: source("packages/bench/storage/quotas.ts"),
+    ratios: built("packages/bench/storage/ratios.ts"),
+    rounds: built("packages/bench/storage/rounds.ts"),
     shell: source("packages/bench/src/shell.ts"),
     stragglers: source("packages/bench/src/stragglers/main.ts"),
     trips: built("packages/bench/storage/trips.ts"),

@@ -65,3 +65,49 @@ export const openDbosWaits = async (systemDatabaseUrl, write) => {
     runParent: (ids) => parent(ids)
   }
 }
+
+// The `App` of `../ratiosApps.ts`.
+export const openDbosApp = async (systemDatabaseUrl, write) => {
+  const call = (id) => DBOS.runStep(() => write(id), { name: "write" })
+  const code = {
+    calls: async ({ count, id }) => {
+      for (let i = 0; i < count; i++) await call(`${id}/${i}`)
+    },
+    listener: async ({ count, id, isFollowed }) => {
+      for (let i = 0; i < count; i++) {
+        await DBOS.recv("go", 3_600)
+        const value = await call(`${id}/${i}`)
+        if (isFollowed) await DBOS.writeStream("progress", value)
+      }
+      if (isFollowed) await DBOS.closeStream("progress")
+    },
+    // a replay needs a fixed order of the starts, so the children run in batches
+    parent: async ({ count, id }) => {
+      const runChild = (number) => workflows.calls.call(undefined, { id: `${id}:${number}`, count: 1 })
+      for (let i = 0; i < count; i += 5) await Promise.all([i, i + 1, i + 2, i + 3, i + 4].map(runChild))
+    },
+    queued: ({ id }) => call(`${id}/0`)
+  }
+  const workflows = Object.fromEntries(
+    Object.entries(code).map(([name, body]) => [name, DBOS.registerWorkflow(body, { name })])
+  )
+  await launch("ratios", systemDatabaseUrl)
+  const start = (name, input) =>
+    DBOS.startWorkflow(workflows[name], { workflowID: input.id, ...(name === "queued" && { queueName: "one" }) })(input)
+  return {
+    run: (name, input) => DBOS.withNextWorkflowID(input.id, () => workflows[name].call(undefined, input)),
+    start,
+    signal: (id, number) => DBOS.send(id, true, "go", `${id} ${number}`),
+    startApproval: async (id) => {
+      await start("listener", { id, count: 1 })
+      return () => DBOS.send(id, true, "go")
+    },
+    follow: async (id, onResult) => {
+      for await (const value of DBOS.readStream(id, "progress")) onResult(value)
+    },
+    countPage: async (limit) =>
+      (await DBOS.listWorkflows({ workflowName: "calls", status: "SUCCESS", limit, sortDesc: true })).length,
+    // by default, DBOS starts one job of such a queue in a second
+    prepareQueue: () => DBOS.registerQueue("one", { concurrency: 1, minPollingIntervalMs: 20 })
+  }
+}

@@ -206,3 +206,18 @@ describe("a swept Program", () => {
     )
   )
 })
+
+it.effect("a sweep runs all rounds of a loop with Program.again", () => {
+  const payEach = (rest: string) =>
+    rest === "" ? Effect.succeed("done") : Effect.as(pay(rest.charAt(0)), Program.again(rest.slice(1)))
+  const start = (books: Books) => ({
+    program: Order,
+    input: "ab",
+    layer: Layer.provide(Order.layer(payEach), Layer.succeed(Ledger, books))
+  })
+  const invariant = (books: Books, exit: Exit.Exit<string, unknown>, { isStopped }: Sweep.Aftermath): void =>
+    isStopped
+      ? assert.include(["", "a", "a,b"], listPayees(books))
+      : assert.deepStrictEqual([listPayees(books), exit], ["a,b", Exit.succeed("done")])
+  return Sweep.everyFault({ setup, start, invariant }, quietly)
+})

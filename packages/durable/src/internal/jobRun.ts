@@ -25,7 +25,8 @@ export class JobRun {
   private readonly madeAt = performance.now()
   private readonly mailboxes = new Map<string, ReadonlyArray<Mail>>()
   /** The owner of the last opening, and the number of ticks that it has found. */
-  private opening: { readonly owner: { readonly storedCount: number }; readonly tickCount: number } | undefined
+  private opening:
+    { readonly owner: { readonly storedCount: number; readonly token: number }; readonly tickCount: number } | undefined
 
   constructor(session: string, known: KnownSession | undefined) {
     this.session = session
@@ -41,6 +42,11 @@ export class JobRun {
     this.known = undefined
     this.opening = opening
     for (const [name, mail] of mailboxes) this.mailboxes.set(name, mail)
+  }
+
+  /** The token of the last opening. */
+  get token(): number | undefined {
+    return this.opening?.owner.token
   }
 
   forgetMail(): void {

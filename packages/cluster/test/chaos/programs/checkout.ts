@@ -1,5 +1,6 @@
 /**
- * The `Program` of an order: book, pay after an approval, and mail after a signal, in some orders by a child. It has no code for any fault.
+ * The `Program` of an order: book, pay after an approval, and mail after a signal, in some orders by a child. Some orders end
+ * a round with `Program.again` between these steps. It has no code for any fault.
  */
 import { Attempt, Commit, Contract, Fanout, type Inbox, Signal, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
@@ -19,6 +20,7 @@ export const traitsOf = (order: number) => {
     way,
     isAtomic,
     isDenied: isAtomic && order % 7 === 0,
+    isLoop: order % 13 < 6,
     /** A plain write has neither a key nor a probe, and the probe of a gate supplies no receipt. */
     mayNeedPerson: way === "plain" || way === "gated",
     /** Nobody acts on the alerts of this order. */
@@ -30,7 +32,11 @@ export const traitsOf = (order: number) => {
   }
 }
 
-export const Checkout = Program.make("Checkout", { input: Schema.Int, success: Schema.String })
+/** The input of a later round: the step with which it begins, and the receipt of the step before. */
+const Progress = Schema.Struct({ order: Schema.Int, next: Schema.Literals(["pay", "mail"]), after: Schema.String })
+const Input = Schema.Union([Schema.Int, Progress])
+
+export const Checkout = Program.make("Checkout", { input: Input, success: Schema.String })
 
 export const Shipped = Signal.make("shipped", Schema.Int)
 
@@ -109,16 +115,28 @@ export const makeCheckoutLayer = (shop: string, onPerson: (entry: Inbox.Entry) =
     return yield* Fanout.call(tools[traitsOf(order).way].mail, { order: shippedOrder, after })
   }, Effect.orDie)
   const checkOut = Effect.fnUntraced(
-    function* (order: number) {
-      const { isAtomic, mailingJob, way } = traitsOf(order)
+    function* (input: typeof Input.Type) {
+      const {
+        after: receipt,
+        next,
+        order
+      } = typeof input === "number" ? { order: input, next: "book", after: "" } : input
+      const { isAtomic, isLoop, mailingJob, way } = traitsOf(order)
       const { pay } = tools[way]
       // a scope undoes a plain booking that is in doubt, instead of waiting for it
       const { book } = tools[way === "plain" && isAtomic ? "probed" : way]
-      const bookAndPay = Effect.flatMap(Fanout.call(book, { order, after: "" }), (after) =>
-        Fanout.call(pay, { order, after }, { final: isAtomic })
-      )
+      const booking = Fanout.call(book, { order, after: "" })
+      const payFor = (after: string) => Fanout.call(pay, { order, after }, { final: isAtomic })
+      const mail = (after: string) =>
+        mailingJob === String(order) ? notify({ order, after }) : Notice.run(mailingJob, { order, after })
+      const continueWith = (step: "pay" | "mail", after: string) => Program.again({ order, next: step, after })
+      if (next === "mail") return yield* mail(receipt)
+      // under `once`, this second booking gets the receipt of the past round
+      if (next === "pay") return continueWith("mail", yield* Effect.flatMap(booking, payFor))
+      if (isLoop && !isAtomic) return continueWith("pay", yield* booking)
+      const bookAndPay = Effect.flatMap(booking, payFor)
       const after = yield* isAtomic ? Fanout.unwrap(Fanout.atomic(bookAndPay)) : bookAndPay
-      return yield* mailingJob === String(order) ? notify({ order, after }) : Notice.run(mailingJob, { order, after })
+      return isLoop ? continueWith("mail", after) : yield* mail(after)
     },
     Effect.catch((error) => (Fanout.reasonOf(error)?._tag === "Denied" ? Effect.succeed("denied") : Effect.die(error)))
   )

@@ -126,7 +126,7 @@ const makeFaults = (
 
 const readStoredRows = (server: Postgres, database: string, order: number): ReadonlyArray<string> =>
   [
-    `SELECT body FROM toolscope_ticks WHERE split_part(session, '.', 1) = '${order}' ORDER BY session, seq`,
+    `SELECT body FROM toolscope_ticks WHERE session ~ '^${order}([.#]|$)' ORDER BY session, seq`,
     `SELECT session, question, body FROM toolscope_mail WHERE session ~ '^${order}([.#]|$)'`,
     `SELECT m.id, m.tag, m.processed, m.last_read, r.payload FROM toolscope_cluster_messages m
       LEFT JOIN toolscope_cluster_replies r ON r.request_id = m.id WHERE split_part(m.entity_id, '.', 1) = '${order}' ORDER BY m.id`
@@ -264,6 +264,8 @@ export const play = async (
     "of those, through a child": finished.filter(
       ({ order, result }) => result !== "denied" && traitsOf(order).mailingJob !== String(order)
     ).length,
+    "of those, in several rounds": finished.filter(({ order, result }) => result !== "denied" && traitsOf(order).isLoop)
+      .length,
     "signals, each sent twice or more": repeatedSignals.size,
     "with an open alert": all.filter(hasOpenAlert).length,
     writes: shop.ledger.length

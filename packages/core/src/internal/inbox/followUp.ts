@@ -1,5 +1,5 @@
 /**
- * Wakes a `Program` once more after it has got past a question or a wait.
+ * Wakes a `Program` once more after it has got past a question, a wait or the end of a round.
  *
  * A runner that was frozen or cut off may continue a job under a request that the next owner has already answered. That
  * run removes the cause of the job's wake-up. If it is then stopped, no request is left, and the job would rest for ever.
@@ -28,7 +28,10 @@ export const findFollowUpTime = ({ keeper, records, ticks }: JobFacts): number |
   if (!keeper.startsWith(programKeeperPrefix)) return undefined
   const lastWait = findLastWait(records)
   const wakeTimes = lastWait === undefined ? [] : listWakeCauses(records, lastWait).map(([at]) => at)
-  const times = [ticks.findLast(concernsQuestion)?.time, lastWait?.since, ...wakeTimes].filter((at) => at !== undefined)
+  const roundBeganAt = ticks[0]?.round === undefined ? undefined : ticks[0].time
+  const times = [roundBeganAt, ticks.findLast(concernsQuestion)?.time, lastWait?.since, ...wakeTimes].filter(
+    (at) => at !== undefined
+  )
   return times.length === 0 ? undefined : Math.max(...times) + followUpAfterMillis
 }
 

@@ -7,6 +7,7 @@
 import type { Doubt } from "../plan/duplicateDecision.ts"
 import type { KnownEffect } from "./effects.ts"
 import { runningAsUnknown, type CallFacts } from "./facts.ts"
+import { withoutRound } from "../data/rounds.ts"
 
 /**
  * - `doubt`: nobody knows whether the write happened
@@ -59,7 +60,7 @@ export const shortHash = (...texts: ReadonlyArray<string | number>): string => {
 
 /** A write in doubt gets a second entry if its undo fails later, so that closing the first hides nothing. */
 export const entryId = (session: string, { key, place, restarts, tool }: WriteAddress, kind: InboxEntryKind): string =>
-  shortHash(session, place, tool, key, kind === "undo" ? "undo" : `doubt${restarts ?? ""}`)
+  shortHash(withoutRound(session), place, tool, key, kind === "undo" ? "undo" : `doubt${restarts ?? ""}`)
 
 export const entryIdOfDoubt = (doubt: Doubt): string =>
   entryId(doubt.session!, doubt, doubt.kind === "undo" ? "undo" : "doubt")
@@ -68,7 +69,8 @@ export const entryIdOfDoubt = (doubt: Doubt): string =>
  * A short id of a call, unique across sessions. It also names the holds of its attempts and undos that were left
  * behind.
  */
-export const callId = (session: string, place: string, node: number): string => shortHash(session, place, node)
+export const callId = (session: string, place: string, node: number): string =>
+  shortHash(withoutRound(session), place, node)
 
 /** The entries for a call's own effects, as far as the call knows. A caller may undo those effects later. */
 export const unsettledWritesOf = (

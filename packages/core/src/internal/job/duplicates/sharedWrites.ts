@@ -18,6 +18,7 @@ import { isAtOrInside } from "../../plan/node.ts"
 import type { Lender } from "../../plan/duplicateDecision.ts"
 import { callId, shortHash } from "../../run/unsettledWrites.ts"
 import { listActiveClaims, judgeActiveClaims } from "./claims.ts"
+import { withoutRound } from "../../data/rounds.ts"
 
 export interface SharedWrite extends Lender {
   readonly mailbox: string
@@ -27,18 +28,22 @@ export interface SharedWrite extends Lender {
 
 const confirmSharedWrite = Effect.fnUntraced(function* (
   log: Log,
-  { call, mailbox, session }: SharedWrite,
+  sharedWrite: SharedWrite,
   heir: Heir
 ): Effect.fn.Return<boolean, LogError> {
+  const { call, mailbox, session } = sharedWrite
   yield* writeRecord(log, session, ["heir", call, shortHash(heir.session, heir.salt, heir.place)], heir)
   while ((yield* readRecords(log, session)).isClosing(yield* Clock.currentTimeMillis)) yield* Effect.sleep(100)
   const records = yield* readClaimRecords(log, mailbox)
   const { activeClaims } = yield* judgeActiveClaims(log, records)
   const lender = activeClaims.find(({ claim }) => callId(claim.session, claim.place, claim.index) === call)
   if (lender?.state !== "happened") return false
+  // the round of the lender has ended, and a closing looks for its heirs there
+  if (lender.claim.session !== session && withoutRound(session) === session)
+    return yield* confirmSharedWrite(log, { ...sharedWrite, session: lender.claim.session }, heir)
   // a deleted session has lost the result of its write, but the write still counts unless a part of it was removed
   const endOfDeletedSession = records.ends.get(
-    listActiveClaims(records).find(({ claim }) => claim === lender.claim)!.number
+    listActiveClaims(records).find(({ claim }) => callId(claim.session, claim.place, claim.index) === call)!.number
   )
   return endOfDeletedSession === undefined
     ? lender.evidence?.result !== undefined

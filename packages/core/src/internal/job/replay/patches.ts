@@ -18,7 +18,7 @@ import type { TickStore } from "../tickStore.ts"
 import type { LogSnapshot } from "./bookmarks.ts"
 
 interface Host {
-  readonly home: { readonly id: string }
+  readonly places: { readonly prefix: string }
   readonly snapshot: LogSnapshot
   readonly history: History
   readonly lifecycle: Lifecycle
@@ -47,13 +47,13 @@ export class Patches {
   }
 
   private decide(place: string, ownerPlace: string, order: ReplayOrder): boolean {
-    const { engine, history, home, lifecycle, snapshot, store } = this.host
+    const { engine, history, lifecycle, snapshot, store } = this.host
     if (history.inputs.has(place)) return true
     // a job that has died may be corrected, and one that has ended continues if it takes a message
     const hasJobEnded = !store.hasAppended && !["open", "died"].includes(statusIn(snapshot.ticks))
     if (!order.hasCaughtUp || hasJobEnded) return false
     // The code that a bookmark has skipped may have asked already, and got `false`. So start again with a full replay.
-    if (snapshot.bookmark !== undefined && ownerPlace === home.id) {
+    if (snapshot.bookmark !== undefined && ownerPlace === this.host.places.prefix) {
       this.failAsDiverged(place, "a replay from a bookmark cannot decide a new patch")
       return false
     }

@@ -4,9 +4,10 @@ import type { Log, LogError } from "../../../Log.ts"
 import type { Question } from "../../../Question.ts"
 import { shortHash } from "../../run/unsettledWrites.ts"
 import { type InboxRecords, readRecords, type Rejection, writeRecord } from "./records.ts"
+import { withoutRound } from "../../data/rounds.ts"
 
 export const entryIdOfQuestion = (session: string, { askedAt, id }: Pick<Question, "askedAt" | "id">): string =>
-  shortHash(session, id, askedAt)
+  shortHash(withoutRound(session), id, askedAt)
 
 /** The rejected answers to the question of this entry, oldest first. */
 export const listRejections = (records: InboxRecords, entry: string): ReadonlyArray<Rejection> =>

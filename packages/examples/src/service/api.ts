@@ -38,6 +38,13 @@ const submit = HttpApiEndpoint.put("submit", "/tickets/:id", {
   error: [Conflict, ServiceUnavailable]
 })
 
+/** The ticket is `stopped` once its job has ended. One that has ended before gets 409. */
+const cancel = HttpApiEndpoint.delete("cancel", "/tickets/:id", {
+  params: { id },
+  success: HttpApiSchema.Accepted,
+  error: [Conflict, ServiceUnavailable]
+})
+
 const list = HttpApiEndpoint.get("list", "/tickets", {
   query: { after },
   success: Schema.Struct({ tickets: Schema.Array(TicketView), next: Schema.optionalKey(Schema.Int) }),
@@ -81,5 +88,5 @@ const rate = HttpApiEndpoint.post("rate", "/ratings/:customer/:id", {
 })
 
 export const Api = HttpApi.make("desk").add(
-  HttpApiGroup.make("tickets").add(submit, list, follow, review, rate).middleware(Authentication)
+  HttpApiGroup.make("tickets").add(submit, cancel, list, follow, review, rate).middleware(Authentication)
 )

@@ -29,8 +29,18 @@ export const Ticket = Program.make("Ticket", {
   key: ({ customer }) => customer
 })
 
-// The runner waits out an outage. Any other error dies, and so alerts an operator.
-export const TicketLive = Ticket.layer(({ text }) => Effect.orDie(replyTo(text)), {
+const markCancelled = (job: string) =>
+  SqlClient.use((sql) => Effect.asVoid(sql`UPDATE tickets SET state = 'cancelled' WHERE id = ${job}`))
+
+const work = ({ text }: Input, job: string) =>
+  replyTo(text).pipe(
+    // The runner waits out an outage. Any other error dies, and so alerts an operator.
+    Effect.orDie,
+    // Each wait interrupts the code too. A step runs only after a stop: once, and after the job's undos.
+    Effect.onInterrupt(() => Session.step("cancelled", Effect.orDie(markCancelled(job)), { success: Schema.Void }))
+  )
+
+export const TicketLive = Ticket.layer(work, {
   services: ({ customer }) => Layer.succeed(CurrentUser, { id: customer }),
   owner: ({ customer }) => customer,
   inbox
@@ -59,7 +69,7 @@ const submit = Effect.fn(
   function* (ticket: string, text: string) {
     const [sql, { id: customer }, now] = [yield* SqlClient, yield* CurrentUser, yield* Clock.currentTimeMillis]
     const id = jobId(customer, ticket)
-    yield* sql`INSERT INTO tickets VALUES (${id}, ${customer}, ${text}, ${now}) ON CONFLICT DO NOTHING`
+    yield* sql`INSERT INTO tickets VALUES (${id}, ${customer}, ${text}, ${now}, 'accepted') ON CONFLICT DO NOTHING`
     if ((yield* sql`SELECT id FROM tickets WHERE id = ${id} AND text = ${text}`).length === 0)
       return yield* new Conflict()
     return yield* Ticket.start(id, { customer, text })
@@ -67,6 +77,17 @@ const submit = Effect.fn(
   // On PostgreSQL, the job commits with the row. On SQLite, a failure between them leaves the job to the client's next try.
   (effect) =>
     SqlClient.use((sql) => sql.onDialectOrElse({ pg: () => sql.withTransaction(effect), orElse: () => effect })),
+  Effect.catchTag(["ProgramError", "SqlError"], failAsUnavailable)
+)
+
+const cancel = Effect.fn(
+  function* (ticket: string) {
+    const job = jobId((yield* CurrentUser).id, ticket)
+    if (!(yield* Ticket.stop(job))) return yield* new Conflict()
+    // a ticket that still waits for its turn ends at once, and runs none of its code
+    const hasEnded = (yield* Ticket.status(job))?._tag === "Failed"
+    return yield* hasEnded ? markCancelled(job) : Effect.void
+  },
   Effect.catchTag(["ProgramError", "SqlError"], failAsUnavailable)
 )
 
@@ -128,6 +149,7 @@ const rate = Effect.fn(
 const tickets = HttpApiBuilder.group(Api, "tickets", (handlers) =>
   handlers
     .handle("submit", ({ params, payload }) => submit(params.id, payload.text))
+    .handle("cancel", ({ params }) => cancel(params.id))
     .handle("list", ({ query }) => list(query.after))
     .handle("follow", ({ headers, params }) => follow(params.id, headers["last-event-id"]))
     .handle("review", ({ params, payload: { question, ...decision } }) =>
@@ -157,7 +179,7 @@ export const createTables = Effect.gen(function* () {
   yield* sql`CREATE TABLE IF NOT EXISTS orders (id integer PRIMARY KEY, customer text, euros integer, refunded integer)`
   yield* sql`CREATE TABLE IF NOT EXISTS refunds (request_id text PRIMARY KEY, euros integer)`
   yield* sql`CREATE TABLE IF NOT EXISTS reviewers (id text PRIMARY KEY)`
-  yield* sql`CREATE TABLE IF NOT EXISTS tickets (id text PRIMARY KEY, customer text, text text, opened bigint)`
+  yield* sql`CREATE TABLE IF NOT EXISTS tickets (id text PRIMARY KEY, customer text, text text, opened bigint, state text)`
 })
 
 /** Needs an `HttpServer`, an `SqlClient` with the tables, a `LanguageModel`, a `Mailer` and a `Runner`. */

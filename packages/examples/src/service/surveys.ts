@@ -31,7 +31,8 @@ const Nightly = Program.make("Nightly", { input: Schema.Int })
 const surveyDay = Effect.fn(function* (end: number) {
   const sql = yield* SqlClient
   const rows = sql<typeof TicketRow.Type>`
-    SELECT id, customer FROM tickets WHERE opened >= ${end - 86_400_000} AND opened < ${end} ORDER BY id`
+    SELECT id, customer FROM tickets
+    WHERE opened >= ${end - 86_400_000} AND opened < ${end} AND state <> 'cancelled' ORDER BY id`
   const tickets = yield* Session.step("tickets", Effect.orDie(rows), { success: Schema.Array(TicketRow) })
   // oxlint-disable-next-line toolscope/no-unbounded-fan-out -- `Survey` has the limit, and a child that waits must not hold back the next
   const stars = yield* Effect.forEach(tickets, (ticket) => Survey.run(surveyOf(ticket.id), ticket), {

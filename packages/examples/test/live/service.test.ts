@@ -158,6 +158,20 @@ it.live(
     })
 )
 
+it.live("a customer cancels a ticket in review and one behind it, and only then do their rows say so", () =>
+  Effect.gen(function* () {
+    const { credits, first, sql } = yield* openDesk(400)
+    const states = Effect.map(sql`SELECT state FROM tickets ORDER BY id`.values, String)
+    yield* Effect.andThen(first.put("a"), first.awaitState("a", "inReview"))
+    yield* first.send("PUT", "/tickets/t2", "a", { text: "Any news?" })
+    const cancel = (ticket: string, token = "a") => first.send("DELETE", `/tickets/${ticket}`, token)
+    assert.deepStrictEqual([yield* cancel("t1", "b"), yield* states], [409, "accepted,accepted"])
+    assert.deepStrictEqual([yield* cancel("t2"), yield* cancel("t1")], ["", ""])
+    yield* first.awaitList("a", { id: "t2", state: "stopped" }, { id: "t1", state: "stopped" })
+    assert.deepStrictEqual([yield* states, yield* credits, yield* cancel("t1")], ["cancelled,cancelled", "0,0,0", 409])
+  })
+)
+
 it.live("a reviewer approves after a restart, and an operator settles a mail whose response was lost", () =>
   Effect.gen(function* () {
     const { credits, first, log, restart, services } = yield* openDesk(400)
@@ -175,7 +189,7 @@ it.live("a reviewer approves after a restart, and an operator settles a mail who
     const entry = yield* second.findPrinted(/job ada:t1 needs a person: toolscope inbox show (\w+)/)
     yield* second.awaitState("a", "withOperator")
     assert.strictEqual(yield* review("r"), 409)
-    assert.strictEqual((yield* Inbox.get(log, entry)).error, "mail: MailError (status 504)")
+    assert.include((yield* Inbox.get(log, entry)).error, "mail: MailError (status 504) (cause: StatusCodeError")
     yield* Inbox.close(log, entry, "happened")
     yield* second.awaitReply("a")
     const mails = services.asked.filter((request) => request.startsWith("mail"))

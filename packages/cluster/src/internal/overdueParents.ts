@@ -6,7 +6,13 @@
  * the order has ended, or it waits for the child again. The same holds for every job above the order.
  */
 import { findWaitAfterFailure, isStopMark, readRecords } from "@toolscope/core/internal/shared/inbox"
-import { endsSleep, findRestTick, isRestTick, listParents, type Tick } from "@toolscope/core/internal/shared/runners"
+import {
+  findFirstSleepEnd,
+  findRestTick,
+  isRestTick,
+  listParents,
+  readLastSleepEnd
+} from "@toolscope/core/internal/shared/runners"
 import { findAwaitedNow } from "@toolscope/core/internal/shared/signals"
 import type { LogError } from "@toolscope/core/Log"
 import type { SqlLog } from "@toolscope/durable"
@@ -31,25 +37,18 @@ interface Ancestor {
   readonly canRun: boolean
   /** Whether a process has its session open. */
   readonly isRunning: boolean
-  /** When the first sleep and the first timeout of its last wait end. */
+  /** Whether its log ends with a wait. A busy job stores none, and neither may one that a deploy has cut off. */
+  readonly isWaiting: boolean
+  /** When the first of its unfinished sleeps and timeouts ends. */
   readonly dueAt: number
-  readonly timeoutAt: number
-  /** Whether it has stored anything since that wait began. */
-  readonly hasWoken: boolean
-  /** Whether it has since ended a sleep, and then begun other work. */
-  readonly hasMovedOn: boolean
+  /** What it has done since its last wait. */
+  readonly lastSleep: ReturnType<typeof readLastSleepEnd>
 }
 
 /** Has `undefined` for a job that has ended. */
 export type Ancestors = Cache.Cache<string, Ancestor | undefined>
 
 const listParentIds = ({ records }: StoredJob): ReadonlyArray<string> => listParents(records).map(({ job }) => job)
-
-const hasBegunWorkAfterSleep = (ticks: ReadonlyArray<Tick>): boolean => {
-  const events = ticks.flatMap(({ parts }) => parts)
-  const sleepEndIndex = events.findIndex(endsSleep)
-  return sleepEndIndex !== -1 && events.slice(sleepEndIndex + 1).some(({ opened }) => opened !== undefined)
-}
 
 const readAncestor = Effect.fnUntraced(function* (
   log: SqlLog.SqlLog,
@@ -59,18 +58,16 @@ const readAncestor = Effect.fnUntraced(function* (
   if (!isUnfinished(job)) return undefined
   const { mail, ticks } = job
   const records = yield* readRecords(log, id)
-  const lastWaitIndex = ticks.findLastIndex(isRestTick)
-  const lastWait = ticks[lastWaitIndex]
+  const presentWait = findRestTick(ticks)
   return {
     parents: listParentIds(job),
     awaitedChildren: new Set(findAwaitedNow(id, ticks, mail, records).children),
     isStopping: mail.some(isStopMark),
     canRun: findRequest(job) !== undefined && findWaitAfterFailure(records, ticks)?.for !== "operator",
     isRunning: job.isTaken === true,
-    dueAt: lastWait?.wakeAt ?? Infinity,
-    timeoutAt: lastWait?.rest?.timeoutAt ?? Infinity,
-    hasWoken: findRestTick(ticks) === undefined,
-    hasMovedOn: hasBegunWorkAfterSleep(ticks.slice(lastWaitIndex + 1))
+    isWaiting: presentWait !== undefined,
+    dueAt: presentWait === undefined ? findFirstSleepEnd(ticks) : (presentWait.wakeAt ?? Infinity),
+    lastSleep: readLastSleepEnd(ticks.slice(1 + ticks.findLastIndex(isRestTick)))
   }
 })
 
@@ -91,12 +88,12 @@ type PendingDecision = "comes" | "mayNeverCome"
 /** Returns `undefined` if the parent has nothing to decide about this child. */
 const findPendingDecision = (parent: Ancestor, child: string, now: number): PendingDecision | undefined => {
   if (parent.isStopping) return "mayNeverCome"
-  if (parent.dueAt > now) return undefined
   const awaitsChild = parent.awaitedChildren.has(child)
-  // a parent that stays busy stores no new wait
-  if (awaitsChild && parent.hasMovedOn && parent.timeoutAt > now) return undefined
+  const hasKeptChild = awaitsChild && parent.lastSleep.hasWorkAfterIt
+  const isReactingToSleep = parent.lastSleep.hasEnded && !hasKeptChild
+  if (parent.dueAt > now && !isReactingToSleep) return undefined
   const isAboutToStopChild = parent.isRunning && !awaitsChild
-  return parent.canRun && (!parent.hasWoken || isAboutToStopChild) ? "comes" : "mayNeverCome"
+  return parent.canRun && (parent.isWaiting || isAboutToStopChild) ? "comes" : "mayNeverCome"
 }
 
 const listPendingDecisions = Effect.fnUntraced(function* (

@@ -48,6 +48,8 @@ const pay = (input: string, id: string) =>
 
 const awaitLink = Effect.andThen(Order.start("order", "ask"), awaitStatus(Order, "order", "AwaitsChildren"))
 
+const awaitQuestionOfCard = awaitStatus(Card, "order/card", "AwaitsAnswer")
+
 const assertCardIsStopped = Effect.fnUntraced(function* (charges: ReadonlyArray<string>) {
   yield* Effect.ignore(approve("order/card"))
   assert.nestedPropertyVal(yield* awaitStatus(Card, "order/card", "Failed"), "error.reason._tag", "Stopped")
@@ -296,6 +298,28 @@ describe.concurrent("a child is stopped", () => {
         }).pipe(onRunner(live, file))
       }),
     60_000
+  )
+
+  it.live.each(["has stored its wait", "was cut off while it was busy"])(
+    "by a slow parent that %s, if a later yes has come during the same downtime",
+    (state) =>
+      Effect.gen(function* () {
+        const file = yield* newFile
+        let isBusy = state !== "has stored its wait"
+        const think = Session.busy(Effect.promise(() => new Promise((resolve) => setTimeout(resolve, 3_000))))
+        const giveUp = Effect.sleep("20 seconds").pipe(Effect.andThen(think), Effect.as("invoice"))
+        const otherWork = Effect.suspend(() => (isBusy ? Session.busy(Effect.never) : Effect.never))
+        const { charges, live } = makeShop((input, id) => Effect.raceAll([pay(input, id), giveUp, otherWork]))
+        yield* onRunner(live, file)(Effect.all([awaitLink, awaitQuestionOfCard, Effect.sleep("1 second")]))
+        isBusy = false
+        yield* Effect.andThen(Effect.sleep("20 seconds"), onRunner(Layer.empty, file)(approve("order/card")))
+        yield* Effect.gen(function* () {
+          yield* awaitStatus(Order, "order", "Succeeded")
+          assert.deepStrictEqual(charges, [])
+          yield* assertCardIsStopped(charges)
+        }).pipe(onRunner(live, file))
+      }),
+    120_000
   )
 
   it.live("by a timeout inside a composite tool", () => {

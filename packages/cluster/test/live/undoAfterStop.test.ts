@@ -140,6 +140,23 @@ describe.concurrent("a stop during an outage", () => {
   )
 
   it.live(
+    "undoes the write of a composite tool that has ended in this process",
+    () => {
+      const { alerts, ledger, makeBook, serve, state } = makeCarrier()
+      const [Book, isWorking] = [makeBook("a"), Latch.makeUnsafe()]
+      const work = Session.step("work", Effect.andThen(isWorking.open, Effect.never), { success: Schema.Void })
+      const trip = Fanout.call(Tool.composite("trip", { tools: [Book], handler: () => Fanout.call(Book) }))
+      return Effect.gen(function* () {
+        yield* Effect.all([Ship.start("ship", undefined), isWorking.await, Ship.stop("ship"), awaitHeldStop()])
+        state.isAway = false
+        yield* awaitStopped()
+        assert.deepStrictEqual([ledger, alerts], [["book a", "cancel a"], []])
+      }).pipe(onRunner(serve(Fanout.atomic(Effect.andThen(trip, work)))))
+    },
+    timeout
+  )
+
+  it.live(
     "undoes the scope of a child that was given up",
     () => {
       const { alerts, ledger, makeBook, serve, state } = makeCarrier()

@@ -8,6 +8,7 @@ import * as Layer from "effect/Layer"
 import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import { Program, Runner } from "@toolscope/cluster"
+import { endpoint, providers, says } from "../providers/endpoints.ts"
 
 type Read = Effect.Effect<string>
 
@@ -69,4 +70,51 @@ it.live.each([
     if (waitsFor === "operator") yield* Inbox.retry(log, (yield* Queue.take(alerts)).id)
     assert.deepStrictEqual([waitsFor, yield* Queue.take(summaries), ledger], [expected, "A leaf.", ["book"]])
   })
+)
+
+/** Runs this code as a Program, and returns its result. */
+const runAsProgram = (code: Effect.Effect<string, unknown>) => {
+  const Job = Program.make("Job", { input: Schema.Void, success: Schema.String })
+  const live = Job.layer(() => Effect.orDie(code))
+  return Effect.provide(Job.run("job", undefined), Layer.provideMerge(live, Runner.sqlite(":memory:")))
+}
+
+it.live.each([
+  { path: "directly", error: { status: 429 }, failures: 1, requests: 2, answer: "allowed" },
+  { path: "in a composite tool", error: { status: 503 }, failures: 2, requests: 3, answer: "allowed" },
+  { path: "directly", error: { status: 503 }, failures: 99, requests: 5, answer: "unknown" },
+  { path: "directly", error: { status: 404 }, failures: 1, requests: 1, answer: "unknown" }
+])(
+  "an agent's read $path with $failures times $error is sent $requests times",
+  ({ error, failures, path, ...expected }) =>
+    Effect.gen(function* () {
+      let requests = 0
+      const failure = Schema.Struct({ status: Schema.Int })
+      const handler = () => (++requests <= failures ? Effect.fail(error) : Effect.succeed("harmless"))
+      const Register = Tool.make("register", { contract: Contract.readOnly, failure, handler })
+      const LookUp = Tool.composite("look_up", { tools: [Register], failure, handler: () => Fanout.call(Register) })
+      const tool = path === "directly" ? Register : LookUp
+      const languageModel = ScriptedModel.layer((prompt, turn) => {
+        if (turn === 1) return [{ call: tool.name }]
+        return JSON.stringify(prompt).includes("harmless") ? "allowed" : "unknown"
+      })
+      const answer = yield* runAsProgram(Agent.make("checker", { tools: [tool], languageModel }).run("tea"))
+      assert.deepStrictEqual({ requests, answer }, expected)
+    })
+)
+
+it.live.each(providers.filter((provider) => provider !== "openRouter"))(
+  "over %s, an unknown finish reason gets one more request, and then reaches the job's code",
+  (provider) =>
+    Effect.gen(function* () {
+      let requests = 0
+      const reply = { ...(says("The contract") as { readonly message: object }), finish: { finish_reason: "too_long" } }
+      const { layers } = endpoint(() => (requests++, reply))
+      const read = Effect.provide(Agent.make("reader", {}).run("Summarize"), layers[provider])
+      const message = yield* runAsProgram(
+        Effect.catch(read, (error) => Effect.succeed(`${JSON.stringify(error)} ${error.message}`))
+      )
+      assert.match(message, /ModelFailed.*too_long/s)
+      assert.strictEqual(requests, 2)
+    })
 )

@@ -128,7 +128,7 @@ export const jobFormsOf = (log: Log.Log, { id, job, state }: Told): Effect.Effec
 export const stopJob = ({ by, stories }: Visit, id: string): Effect.Effect<string, Problem> =>
   Effect.flatMap(orProblem(stopAsOperator(stories.log, id, by)), (isStopped) =>
     isStopped
-      ? Effect.succeed("The job is stopped.")
+      ? Effect.succeed("The job is being stopped.")
       : new Problem({ status: 409, message: "Nothing was stopped: the job has ended, or is a chat." })
   )
 

@@ -1,17 +1,22 @@
 /**
- * The object that a handler finds in `Attempt.Current`. The handler may call into another version of this package, so the view
- * hides the private state under the key of its layout. `data/layout.ts` has the rules.
+ * The object that a handler finds in `Attempt.Current`. It only forwards to the engine's own object
+ * (`steps/handlerApi.ts`). `tool/running.ts` documents each member.
+ *
+ * Why forward? An application may have installed two versions of this package, so a handler of ours may run a fan-out
+ * of the other version. That version would misread our private state. So the state lies under `callerKey`, a symbol
+ * that differs between versions. `data/layout.ts` has the details.
  */
 import type { Attempt as PublicAttempt } from "../../../Attempt.ts"
 import type { Running } from "../../tool/running.ts"
 import { callerKey, throwsOnAccess } from "../../data/layout.ts"
 
-/** The members of the engine's attempt that tools use. */
+/** The members of the engine's attempt that a tool of any version may use. Their names must never change. */
 export interface StableAttempt {
   readonly spec: {
     readonly idempotencyKey?: string | undefined
     readonly tool: { readonly contract: { readonly effect: string } }
   }
+  /** A tool sets this if its server may still run a request after the handler has ended. */
   unseenEnd: unknown
 }
 
@@ -23,10 +28,14 @@ export class AttemptView<Caller extends Running & { readonly callingAttempt: Sta
     this[callerKey] = caller
   }
 
-  /** Every version recognises the attempt of an engine by this name. Older releases also read through it ("Older releases trip"). */
+  /**
+   * Every version recognises an attempt of an engine by this member. Releases up to 0.11 also expect their private
+   * state in it, so reading anything from it throws an error that names the two versions.
+   */
   get live(): object {
     return throwsOnAccess
   }
+  /** Read this through {@link stablePartOf}. */
   get own(): StableAttempt {
     return this[callerKey].callingAttempt
   }

@@ -1,4 +1,11 @@
-/** The wait of one call for people, or for child runs that are idle. `calls/waiting.ts` changes its state. */
+/**
+ * Tracks which calls of a run wait for a person, either themselves or through their child runs.
+ *
+ * Say a handler asks "Book the 9:40 flight?". While it waits, its call gives up its permits, and its timeouts pause.
+ * When the reply comes, other calls may hold those permits. So we hold the reply back until the call has them again.
+ * `calls/waiting.ts` takes those steps, and this file only keeps their state.
+ */
+
 interface Wait {
   /** `no`: the call does not wait. `returning`: the wait is over, and the call needs its permits back. */
   state: "no" | "waiting" | "returning"
@@ -8,9 +15,9 @@ interface Wait {
   heldDeliveries: Array<() => void>
 }
 
-/** The waits of a run's calls, by call. A waiting call holds no permit, and its timeouts pause. */
+/** Each `call` is the index of a call in its plan. */
 export class CallWaits {
-  /** Absent until the first wait, because most runs have none. */
+  /** Absent until the first wait. */
   private byCall: Map<number, Wait> | undefined
 
   find(call: number): Wait | undefined {
@@ -21,7 +28,7 @@ export class CallWaits {
     return this.find(call) ?? this.set(call, { state: "no", openQuestions: new Set(), heldDeliveries: [] })
   }
 
-  /** After a restart, the call still waits for this approval. */
+  /** Notes after a restart that the call still waits for this approval. */
   restore(call: number, approvalId: string): void {
     this.set(call, { state: "waiting", openQuestions: new Set([approvalId]), heldDeliveries: [] })
   }

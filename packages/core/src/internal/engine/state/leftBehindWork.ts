@@ -1,3 +1,10 @@
+/**
+ * Lists the attempts and undos that a run has stopped waiting for, and that still run.
+ *
+ * If the loser of a race ignores its stop, the run leaves it behind after `drain`, and closes without it. The report
+ * then says `drained: false`. So does the report of each run around it, which is why a child run passes its lists to
+ * its caller.
+ */
 import type { CallSpec } from "../../plan/node.ts"
 import type { Run } from "../../run/runState.ts"
 import type { RunningUndo } from "../undo/state/runUndos.ts"
@@ -15,16 +22,16 @@ interface LeftBehindWrite {
   readonly within: Run
 }
 
-/**
- * The attempts and undos that a run has stopped waiting for, and that still run. They do not keep the run from closing,
- * but its report says `drained: false`.
- */
+/** Each `call` is the index of a call in its plan. */
 export class LeftBehindWork {
   /** What this run itself has left behind. */
   readonly ofThisRun = new Set<Attempt | RunningUndo>()
   /** By call: the sets of its closed child runs, at any depth. We share those sets, so that we see their members end. */
   private insideCalls: Map<number, ReadonlyArray<StillRunning>> | undefined
-  /** By call: the writes inside it that block those of its other child runs (`children/siblingWrites.ts`). */
+  /**
+   * By call: the writes that its child runs have left behind. While such a write runs, the call's other child runs may
+   * start no write, because the two could land in either order (`children/siblingWrites.ts`).
+   */
   private writesInsideCalls: Map<number, Set<LeftBehindWrite>> | undefined
 
   /** Whether everything that this run and its child runs left behind has ended. */

@@ -1,10 +1,15 @@
+/**
+ * Keeps the fibers of the checks that a run's calls must pass before their first attempts, so that a stop can cancel
+ * them. Such a check asks `authorize`, for example, or looks in the log for a duplicate. `steps/startChecks.ts` runs
+ * them.
+ */
 import type * as Fiber from "effect/Fiber"
 
-/** The state of the checks that clear a run's calls for their first attempts (`steps/startChecks.ts`). */
+/** Each `call` is the index of a call in its plan. A call has at most one check running. */
 export class RunningChecks {
   /** By call: the fiber of the check that it waits for. */
   private fibers: Map<number, Fiber.Fiber<unknown>> | undefined
-  /** The calls that `authorize` has allowed since the last approval closed. */
+  /** The calls that `authorize` has allowed, and that need not be checked again. */
   private allowed: Set<number> | undefined
 
   add(call: number, fiber: Fiber.Fiber<unknown>): void {
@@ -23,6 +28,7 @@ export class RunningChecks {
     if (this.remove(call)) fiber!.interruptUnsafe()
   }
 
+  /** Call this when the run is suspended. */
   interruptAll(): void {
     for (const fiber of [...(this.fibers?.values() ?? [])]) fiber.interruptUnsafe()
   }
@@ -41,7 +47,10 @@ export class RunningChecks {
     return this.allowed?.has(call) === true
   }
 
-  /** Permissions may change while a person decides, so `authorize` is asked again ("Again after a wait"). */
+  /**
+   * Call this when a person has decided an approval. Permissions may have changed meanwhile, so `authorize` is asked
+   * again.
+   */
   forgetVerdicts(): void {
     this.allowed = undefined
   }

@@ -1,11 +1,13 @@
 /**
- * `Timers` owns a heap of timers and the one fiber that sleeps for them. The engine runs their callbacks.
+ * Many timers on one sleeping fiber. A fan-out of 10,000 calls has 10,000 timeouts, but only the earliest needs a
+ * sleep. When that ends, `Timers` wakes the engine, which takes the due callbacks and runs them in a tick.
  *
  * - **In order.** Timers fire by due time, then in the order in which they were armed.
- * - **Never cancelled.** A callback must check that it still applies. Most timeouts become obsolete, and removing
- *   them in bulk, whenever the heap has doubled, is cheaper than removing each one.
- * - **Stalls do not count.** With `isStalledSince`, time pauses while the process is frozen, its event loop is blocked or
- *   its log stalls. A freeze shows only afterwards, so we sleep in slices of at most a second, and discount a late slice.
+ * - **Never cancelled.** A callback must check that it still applies. Most timeouts become obsolete, and removing them
+ *   in bulk, whenever the heap has doubled, is cheaper than removing each one.
+ * - **Stalls do not count.** A call must not time out because its process was frozen, its event loop blocked or its log
+ *   stalled. So if `isStalledSince` is given, we sleep in slices of at most a second. If a slice ends more than a
+ *   second late, or the log has stalled in it, we turn our time back to the start of that slice.
  */
 import type { Clock } from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -19,6 +21,7 @@ import * as Option from "effect/Option"
  */
 class Timer {
   readonly dueAt: number
+  /** Counts the timers as they are armed, to order those with one due time. */
   readonly order: number
   readonly onElapsed: () => void
   /** The timer is obsolete once this is over ("Never cancelled"). */
@@ -33,16 +36,18 @@ class Timer {
 }
 
 export class Timers {
+  /** A binary heap, with the next timer at index 0. */
   private readonly heap: Array<Timer> = []
   private order = 0
   private sleeper: Fiber.Fiber<void> | undefined
+  /** When the sleeper will wake, or `Infinity` if none sleeps. */
   private sleepsUntil = Infinity
   /** Set when the sleeper wakes. Taking timers earlier could overtake an answer of the same instant. */
   hasElapsed = false
   /** The heap size at which obsolete timers are removed ("Never cancelled"). */
   private compactAtSize = minCompactSize
   private sleepsSince = 0
-  /** The discounted time ("Stalls do not count"), in whole microseconds, because the clock cannot sleep for less. */
+  /** By how much stalls have turned our time back. In whole microseconds, because the clock cannot sleep for less. */
   private discountedMicros = 0
 
   private readonly clock: Clock
@@ -63,10 +68,11 @@ export class Timers {
     this.wake = wake
   }
 
-  /** Monotonic: a correction of the wall clock neither shortens nor lengthens a time limit. */
+  /** The time in milliseconds, without stalls. A correction of the wall clock does not change it. */
   now(): number {
     const now = (Number(this.clock.monotonicTimeNanosUnsafe() / 1_000n) - this.discountedMicros) / 1_000
-    return this.isStalledSince === undefined || now - this.sleepsUntil <= maxSliceMillis ? now : this.discountSlice(now)
+    const wasFrozen = this.isStalledSince !== undefined && now - this.sleepsUntil > maxSliceMillis
+    return wasFrozen ? this.discountSlice(now) : now
   }
 
   /** `at` is a time as {@link now} counts it. */
@@ -97,6 +103,10 @@ export class Timers {
     sleeper?.interruptUnsafe()
   }
 
+  /**
+   * Makes sure that a fiber sleeps until the earliest timer, or for one slice. Replaces a sleeper that would wake too
+   * late.
+   */
   private sleep(): void {
     const dueAt = this.heap[0]?.dueAt
     if (dueAt === undefined || dueAt >= this.sleepsUntil) return
@@ -196,7 +206,8 @@ const roundToMicros = (millis: number): number => Math.round(millis * 1_000) / 1
 const firesBefore = (a: Timer, b: Timer): boolean => a.dueAt < b.dueAt || (a.dueAt === b.dueAt && a.order < b.order)
 
 /**
- * Returns the result if it comes in time. Otherwise interrupts the Effect, and does not wait for its end: it may be uninterruptible, or hang.
+ * Like `Effect.timeoutOption`, but after the timeout does not wait for the interrupted Effect, which may be
+ * uninterruptible, or hang.
  */
 export const timeoutDetached = <A, E>(self: Effect.Effect<A, E>, millis: number): Effect.Effect<Option.Option<A>, E> =>
   Effect.flatMap(Effect.forkDetach(self, { startImmediately: true }), (fiber) =>

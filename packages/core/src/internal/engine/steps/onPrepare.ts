@@ -21,6 +21,7 @@ import { type RunRequest, RunContext } from "../state/runContext.ts"
 import { registerOverlappingTurn, poolsOfOverlappingTurns } from "../async/neighbours.ts"
 import { loadStoredWrites, watchCalls } from "../duplicates/watching.ts"
 import { turnKey } from "../agents/state/turn.ts"
+import { Enclosures } from "../limits/enclosure.ts"
 import { warnOfSkippedCleanup } from "./warnings.ts"
 import type { CheckedPlan } from "./checkPlan.ts"
 
@@ -63,6 +64,7 @@ export const makeContext = (
   const context = new RunContext(request, identity, compiled, {
     limits,
     pools,
+    isUnderAgentLimits: request.fiber.getRef(Enclosures).length > 0,
     permits,
     budgetSince: storedOpening?.budgetSince
   })

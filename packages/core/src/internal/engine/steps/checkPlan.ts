@@ -1,16 +1,25 @@
-/** Where features check a request for a run, in the order of time. Nothing here starts or reserves anything. */
+/**
+ * The checks that can refuse a whole plan, in the order in which `prepare.ts` calls them. Each adds what it finds to
+ * `faults`, with a JSON pointer to the place, so that one `PlanError` lists several mistakes. Nothing here starts or
+ * reserves anything.
+ *
+ * A *composite tool* is one whose handler runs fan-outs of other tools, which it must list. `caller` is the attempt
+ * whose handler asks for the run, and `placement` is present if a session or a job asks.
+ */
 import { PlanError } from "../../../PlanError.ts"
 import { compile } from "../../plan/compile.ts"
 import { Faults } from "../../plan/faults.ts"
 import { checkRunLimits, type RunOptions, type Limits } from "../../plan/limits.ts"
-import type { CompiledPlan, Node, Opening } from "../../plan/node.ts"
+import type { CallSpec, CompiledPlan, Node, Opening } from "../../plan/node.ts"
 import { checkSharedKeys } from "../../plan/sharedKeys.ts"
 import { runOptionNames } from "../../plan/optionNames.ts"
 import { type Permits, checkPermitLimits } from "../../plan/permits.ts"
+import { findSuspectOption } from "../../tool/build.ts"
 import { listNestedTools } from "../../tool/composite.ts"
 import { toolRoleOf } from "../../tool/roles.ts"
 import { enclosingAtomicScope, checkUndoable } from "../undo/atomic.ts"
 import { checkFinalCall } from "../undo/final.ts"
+import { CurrentAtomic } from "../undo/state/enclosing.ts"
 import {
   checkCompositeListsTools,
   findCompositeCaller,
@@ -38,22 +47,28 @@ export interface CheckedPlan {
 /** Compiles the plan and reads its options. Returns `undefined` if `faults` has any fault afterwards. */
 export const checkPlan = (plan: Node, request: RunRequest, faults: Faults): CheckedPlan | undefined => {
   const { caller, fiber, options, placement } = request
-  const composite = findCompositeCaller(caller)
-  // under an inherited `drain` of 0, a pause could be left behind, and no journal would show why
-  const limits = checkRunLimits(
-    placement?.pause === undefined ? withInheritedLimits(options, composite) : options,
-    faults
-  )
+  const composite = caller && findCompositeCaller(caller)
+  // A stored sleep inherits no limits. Under a `drain` of 0, it could be left behind, and no journal would show why.
+  const isStoredSleep = placement?.pause !== undefined
+  const inheritsLimits = composite !== undefined && !isStoredSleep
+  const limits = checkRunLimits(inheritsLimits ? withInheritedLimits(options, composite) : options, faults)
   const compiled = compileForCaller(composite, plan, pathPrefixOf(request), faults)
-  const atomicScope = enclosingAtomicScope(fiber)
-  const checkInScope = options.final === true ? checkFinalCall : checkUndoable
-  if (compiled !== undefined) checkInScope(compiled, atomicScope, caller, faults)
+  const atomicScope = fiber.getRef(CurrentAtomic) === undefined ? undefined : enclosingAtomicScope(fiber)
+  if (compiled !== undefined) {
+    // In a `Fanout.atomic`, every write needs an undo, except for the last call, which is marked as `final`. A child
+    // run may be inside one through its caller.
+    if (options.final === true) checkFinalCall(compiled, atomicScope, caller, faults)
+    else if (atomicScope !== undefined || caller !== undefined) checkUndoable(compiled, atomicScope, caller, faults)
+  }
   const permits = checkOwnPermits(options, compiled, caller !== undefined, faults)
   if (compiled === undefined || faults.all.length > 0) return undefined
   return { compiled, limits, permits, composite, atomicScope }
 }
 
-/** The paths of a child run's calls begin with the path of their caller. */
+/**
+ * The calls of a child run have paths such as `/book/pay`, where `/book` is their caller. A plan's only call has the
+ * path `/`.
+ */
 const pathPrefixOf = ({ caller, placement }: RunRequest): string =>
   placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
 
@@ -65,7 +80,9 @@ const compileForCaller = (
   faults: Faults
 ): CompiledPlan | undefined => {
   const compiled = compile(plan, faults, prefix)
-  if (compiled === undefined || composite === undefined || abandonedPlans.has(plan)) return compiled
+  if (compiled === undefined || composite === undefined) return compiled
+  // a stored plan that is only being given up may name tools that a deploy has since removed from the list
+  if (abandonedPlans.has(plan)) return compiled
   checkCompositeListsTools(compiled, composite, faults)
   const planWithLimits = withListedLimits(compiled, composite.callingAttempt.spec.tool.tools!)
   return planWithLimits === undefined ? compiled : compile(planWithLimits, faults, prefix)
@@ -91,6 +108,7 @@ const checkOwnPermits = (
     ...calls.map(({ terms }) => terms.resource),
     ...nestedTools.map(({ contract }) => contract.resource)
   ]
+  // a limit must name a tool or a resource of the plan, but a resource that a function computes may have any name
   const names = {
     tools: new Set([...tools, ...nestedTools].map(({ name }) => name)),
     resources: resources.some((resource) => typeof resource === "function")
@@ -102,18 +120,20 @@ const checkOwnPermits = (
 
 /** Checks where a new run is requested, and the names of its options. A stored run replays even if these are wrong. */
 export const checkNewRequest = (request: RunRequest, compiled: CompiledPlan, faults: Faults): PlanError["faults"] => {
-  const { options, placement } = request
-  const transactionProblem = findTransactionFault(request, compiled)
+  const { engine, options, placement } = request
+  // a job's log would not see the rollback of an SQL transaction around the run
+  const transactionProblem = engine.job === undefined ? undefined : findTransactionFault(request, compiled)
   if (transactionProblem !== undefined) return [{ pointer: "/plan", _tag: "Misplaced", message: transactionProblem }]
   faults.checkOptionNames("a fan-out", options, runOptionNames)
+  // a safety option that was given to the session by mistake would silently protect nothing
   for (const { key, message } of placement?.sharedSafeguards ?? [])
-    if (
-      Reflect.get(options, key) === undefined &&
-      compiled.representativeCalls.some(({ tool }) => toolRoleOf(tool) === undefined)
-    )
+    if (Reflect.get(options, key) === undefined && compiled.representativeCalls.some(callsApplicationTool))
       faults.add(`/${key}`, "BadSetting", message)
   return faults.all
 }
+
+/** Only Toolscope's own tools, such as the request to a model, have a role. */
+const callsApplicationTool = ({ tool }: CallSpec): boolean => toolRoleOf(tool) === undefined
 
 /** Checks the calls of a new run against the approvals and the log that it will have. */
 export const checkNewCalls = (
@@ -123,9 +143,17 @@ export const checkNewCalls = (
   context: RunContext,
   faults: Faults
 ): void => {
-  checkUnenforcedFields(compiled, opening, context, faults)
+  const calls = compiled.representativeCalls
+  if (calls.some(hasSuspectOption)) checkUnenforcedFields(compiled, opening, context, faults)
+  if (!calls.some(isWrite)) return
   checkSharedKeys(compiled, faults)
-  // Refuse the whole plan if a call under `once` cannot claim its identity. If a model made the calls, only that call
-  // is refused later, so that the model still gets the other results.
-  if (conversationWatcherOf(context.watch) === undefined) checkClaims(engine, compiled, context.services, faults)
+  // Refuse the whole plan if a call under `Contract.once` has no log in which to claim its identity. If a model made
+  // the calls, only that call is refused later, so that the model still gets the other results.
+  const isMadeByModel = conversationWatcherOf(context.watch) !== undefined
+  if (!isMadeByModel) checkClaims(engine, compiled, context.services, faults)
 }
+
+/** Whether the tool has an unknown option that looks like a safeguard, such as `requiresConfirmation`. */
+const hasSuspectOption = ({ tool }: CallSpec): boolean => findSuspectOption(tool) !== undefined
+
+const isWrite = ({ contract }: CallSpec): boolean => contract.effect !== "none"

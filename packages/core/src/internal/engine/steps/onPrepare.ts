@@ -1,5 +1,9 @@
 /**
- * Where features attach to the making of a run whose plan has no faults, in the order of time.
+ * The steps by which `prepare.ts` turns a plan without faults into a run, in their order: name it, make its context,
+ * make the `LiveRun`, reserve its budget, and tell the features that must know of it.
+ *
+ * `caller` is the attempt whose handler asks for the run, and `placement` is present if a session or a job asks. A
+ * plain fan-out has neither.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -25,7 +29,10 @@ import { Enclosures } from "../limits/enclosure.ts"
 import { warnOfSkippedCleanup } from "./warnings.ts"
 import type { CheckedPlan } from "./checkPlan.ts"
 
-/** A child run, other than a cleanup, starts nothing if its handler has ended or is stopping. */
+/**
+ * Whether the handler that asks for a child run has ended or is stopping. That run then starts nothing, unless a
+ * finalizer asks.
+ */
 export const isCallerEndedOrStopping = ({ live, callingAttempt }: Caller): boolean =>
   callingAttempt.acceptsNoChildRuns || live.stopReasonFor(callingAttempt) !== undefined
 
@@ -36,10 +43,6 @@ export const identifyRequest = (request: RunRequest, compiled: CompiledPlan, isA
   return identifyRunAfterStop(request, compiled)
 }
 
-/** The opening of this run, if an earlier process has stored it. */
-export const findStoredOpening = ({ engine }: RunRequest, { place }: Identity): Opening | undefined =>
-  engine.job?.history.openingOf(place)?.opening
-
 /** Makes the context of a run, and tells its watcher of the writes that the log knows. */
 export const makeContext = (
   request: RunRequest,
@@ -48,19 +51,18 @@ export const makeContext = (
   storedOpening: Opening | undefined
 ): RunContext => {
   const { compiled, composite, permits } = checked
-  // a stored run keeps its budget, as the reports from its log do
+  // a stored run keeps its budget even if a deploy has changed it, so that its report agrees with one read from the log
   const limits =
     storedOpening === undefined
       ? checked.limits
       : { ...checked.limits, budget: storedOpening.budget && new Map(storedOpening.budget) }
   const { concurrency } = storedOpening ?? limits
-  const poolsOfTurns = poolsOfOverlappingTurns(request.options[turnKey]?.overlap, identity.place, concurrency)
-  const pools = poolsForRun(
-    [...(composite?.live.context.pools ?? []), ...poolsOfTurns],
-    identity.place,
-    compiled,
-    concurrency
-  )
+  // The calls inside a composite tool share one `concurrency`, and so do the turns of an agent that run at the same
+  // time.
+  const overlap = request.options[turnKey]?.overlap
+  const poolsOfTurns = overlap === undefined ? [] : poolsOfOverlappingTurns(overlap, identity.place, concurrency)
+  const inheritedPools = [...(composite?.live.context.pools ?? []), ...poolsOfTurns]
+  const pools = poolsForRun(inheritedPools, identity.place, compiled, concurrency)
   const context = new RunContext(request, identity, compiled, {
     limits,
     pools,
@@ -68,7 +70,7 @@ export const makeContext = (
     permits,
     budgetSince: storedOpening?.budgetSince
   })
-  loadStoredWrites(context, compiled, request)
+  if (context.watch !== undefined) loadStoredWrites(context, compiled, request)
   return context
 }
 
@@ -83,18 +85,22 @@ export const makeLiveRun = (
   const { caller, engine, fiber } = request
   const tracer = tracerOf(fiber)
   const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer, context)
+  // such a call only notes something in the log, and runs no code that would have to wait until its start is stored
+  const isBookkeeping = engine.job !== undefined && plan.policy === "call" && isBookkeepingTool(plan.tool)
   const recorder = new Recorder(
     {
       journal: telemetry === undefined ? context.journal : telemetry.wrapJournal(context.journal),
-      awaitTicksStored: plan.policy === "call" && isBookkeepingTool(plan.tool) ? Effect.void : awaitTicksStored(engine),
+      awaitTicksStored: isBookkeeping ? Effect.void : awaitTicksStored(engine),
       session: context.id,
       epoch: context.epoch,
       now: () => engine.clock.currentTimeMillisUnsafe(),
+      // a journal names the caller only if both belong to one session
       callerAttempt: caller?.live.context.id === context.id ? caller : undefined,
       wasSuspended: (call) => live.suspendedCalls.has(call)
     },
     run
   )
+  // `run.trace` gets each change of the run; a stored run must not journal again what it replays
   if (isNew && recorder.hasReader) run.trace = recorder
   const live: LiveRun = new LiveRun(request, run, context, recorder, telemetry)
   return live
@@ -106,14 +112,14 @@ export const tracerOf = (fiber: Fiber.Fiber<unknown, unknown>): Tracer.Tracer | 
   return tracer !== Tracer.nativeTracer && fiber.getRef(References.TracerEnabled) ? tracer : undefined
 }
 
-/**
- * Waits until the job's ticks are stored. In a stored turn of a conversation, hides the log's error: a model reads that
- * report, and the error may name a host or a file.
- */
+/** Waits until the job's ticks are stored. `Effect.void` itself means that there is never anything to wait for. */
 const awaitTicksStored = ({ job }: Engine): Effect.Effect<void, unknown> => {
-  const flush = job?.store.flush ?? Effect.void
-  const isStoredTurn = job?.isReplayable === false && flush !== Effect.void
-  return isStoredTurn ? Effect.mapError(flush, () => "the log cannot be used") : flush
+  if (job === undefined) return Effect.void
+  const { flush } = job.store
+  // A job that cannot replay only stores one turn of a conversation. A model reads that report, so hide the log's
+  // error, which may name a host or a file.
+  const hidesError = !job.isReplayable && flush !== Effect.void
+  return hidesError ? Effect.mapError(flush, () => "the log cannot be used") : flush
 }
 
 /** Reserves the budget for the calls without which the plan cannot succeed. Returns what is missing. */
@@ -122,36 +128,45 @@ export const reserveBudget = (
   isNew: boolean,
   startsNothing: boolean
 ): PlanError["faults"] => {
-  // recovery reserves what a stored run still needs
-  if (!isNew) admission?.close()
-  return isNew && !startsNothing ? (admission?.reserveEssential(run.compiled, engine.age()) ?? []) : []
+  if (admission === undefined) return []
+  if (!isNew) {
+    // recovery reserves what a stored run still needs
+    admission.close()
+    return []
+  }
+  return startsNothing ? [] : admission.reserveEssential(run.compiled, engine.age())
 }
 
 /** Enters the run in its atomic scope, among the turns of its agent, and at its watcher. */
 export const registerRun = (live: LiveRun, { atomicScope }: CheckedPlan): void => {
-  assignToAtomicScope(live, atomicScope)
-  registerOverlappingTurn(live)
+  if (atomicScope !== undefined) assignToAtomicScope(live, atomicScope)
+  if (live.context.turn !== undefined) registerOverlappingTurn(live)
   const remembersWrites = live.context.watch !== undefined || live.engine.job !== undefined
   if (remembersWrites) watchCalls(live)
 }
 
-/** Ends a job whose replay accepts a plan that its first execution refused, or the other way round. */
-export const compareWithFirstRun = (
+/**
+ * Ends a job whose replay accepts a plan that its first execution refused, or the other way round. Say a job catches a
+ * `PlanError`, and books by another plan. If a replay accepted the first plan, both bookings would happen.
+ */
+export const compareWithFirstExecution = (
+  job: NonNullable<Engine["job"]>,
   { caller, engine, placement }: RunRequest,
   prepared: Exit.Exit<LiveRun, PlanError>
 ): void => {
-  const { job } = engine
-  if (job === undefined) return
   const place =
     placement?.place ?? (caller === undefined || isCallerEndedOrStopping(caller) ? undefined : placeOfChild(caller))
   if (place === undefined) return
-  // a replay must refuse the same plans as the first execution, or both a plan and the job's fallback could run
-  const isStored = job.history.recordsOf(place) !== undefined
+  const wasAccepted = job.history.recordsOf(place) !== undefined
+  // the log notes a refusal only for the runs of the job's own code
+  const isJobsOwnRun = placement !== undefined
   if (Exit.isFailure(prepared)) {
-    if (isStored) failReplayForInvalidPlan(engine, place, prepared.cause)
-    else if (placement !== undefined) job.replay.jobOrder.recordPlaceWithoutRun(place)
-  } else if (!isStored && placement !== undefined && job.replay.jobOrder.findPlaceWithoutRun(place) !== undefined)
-    job.replay.failAsDiverged(place, "its plan was refused before")
+    if (wasAccepted) failReplayForInvalidPlan(engine, place, prepared.cause)
+    else if (isJobsOwnRun) job.replay.jobOrder.recordPlaceWithoutRun(place)
+    return
+  }
+  const wasRefused = !wasAccepted && isJobsOwnRun && job.replay.jobOrder.findPlaceWithoutRun(place) !== undefined
+  if (wasRefused) job.replay.failAsDiverged(place, "its plan was refused before")
 }
 
 /** Ends the job because the plan of a stored run has become invalid. */

@@ -1,5 +1,9 @@
 /**
- * Builds the opening of a run. The log stores these fields under their names, and in this order.
+ * Builds the opening of a run: the settings that a replay must take from the log, because a deploy may have changed
+ * them since. If a call needed an approval in the first process, for example, it still needs one in the second.
+ *
+ * The log stores these fields under their names and in this order, so neither may change. That is why some names are
+ * older than the words we use now. `Opening` in `plan/node.ts` documents each field.
  */
 import { listEssentialReservations } from "../../admission/admission.ts"
 import { omitUndefined } from "../../data/json/json.ts"
@@ -10,6 +14,7 @@ import { resourceQueuesOf } from "../../run/resourceQueues.ts"
 import { agentInputDigestOf } from "../../tool/roles.ts"
 import { enclosingAtomicScope } from "../undo/atomic.ts"
 import { listWritesBeforeFinalCall } from "../undo/final.ts"
+import { CurrentAtomic } from "../undo/state/enclosing.ts"
 import { findCompositeCaller } from "../children/composite.ts"
 import { judgeLateWorkSupport } from "../inbox/lateWork.ts"
 import { type RunRequest, RunContext } from "../state/runContext.ts"
@@ -23,9 +28,11 @@ export const buildOpening = (
   request: RunRequest
 ): Opening => {
   const { caller, engine } = request
+  // `keys` and `questionIds` are the prefixes of the run's idempotency keys and of the ids of its questions
   const { id, keys, place, questionIds } = identity
   const { epoch, isLimited: needsSessionPermits, limits, ownAccount, outermostPlace } = context
   const { budget, concurrency, drain, timeout, undo } = limits
+  // a retry of the caller needs new keys for the writes that were undone
   const renewedIdempotencyKeys = caller && chooseRenewedKeys(caller, identity, compiled)
   const approvals = approvalsOf(compiled, context)
   const names = { id, place, keys, questionIds, top: outermostPlace, epoch }
@@ -39,11 +46,15 @@ export const buildOpening = (
     ...startOrder,
     ...surroundings
   }
-  const isInBudget = engine.job !== undefined && caller?.live.context.account !== undefined
-  const opening = isInBudget ? { ...withoutBudget, reserved: listEssentialReservations(compiled) } : withoutBudget
+  // only its handler knows the costs of a child run's tools, so the log must keep what it has reserved
+  const isInCallersBudget = engine.job !== undefined && caller?.live.context.account !== undefined
+  const opening = isInCallersBudget
+    ? { ...withoutBudget, reserved: listEssentialReservations(compiled) }
+    : withoutBudget
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }
 }
 
+/** The prompt for each call that needs an approval, by the index of the call. */
 const approvalsOf = (compiled: CompiledPlan, context: RunContext): Opening["approvals"] => {
   const { approval } = context
   const approvals = new Map<number, string>()
@@ -56,20 +67,27 @@ const approvalsOf = (compiled: CompiledPlan, context: RunContext): Opening["appr
   return approvals
 }
 
-/** The fields that make calls wait for each other: queues for a resource, and approvals that come first. */
+/**
+ * The fields that make calls wait for each other.
+ *
+ * - `lines`: for each resource, the calls that must use it in the order of the plan.
+ * - `ruled`: the calls that `authorize` judges ahead of time, because an "ask" would hold other calls back.
+ * - `approveFirst`: no write starts while an approval is undecided.
+ */
 const startOrderOf = (
   compiled: CompiledPlan,
   context: RunContext,
   approvals: Opening["approvals"]
 ): Pick<Opening, "lines" | "ruled" | "approveFirst"> => {
   const { approveFirst } = context
-  const callsWithRules = context.authorization.mayNeedVerdict
+  const callsWithRules = context.mayNeedVerdict
     ? compiled.calls().filter((spec) => context.authorization.hasRuleFor(spec))
     : []
+  const mayBeEditedByApprover = approvals.size + callsWithRules.length > 0
   const resourceQueues = resourceQueuesOf(
     compiled,
     (resource) => context.admission.hasLimitOn(resource),
-    approvals.size + callsWithRules.length > 0,
+    mayBeEditedByApprover,
     context.turn && ((spec) => findOrderingServer(context.turn, spec))
   )
   const storesCallsWithRules = (approveFirst || resourceQueues !== undefined) && callsWithRules.length > 0
@@ -89,19 +107,23 @@ const surroundingsOf = (
   request: RunRequest
 ): Pick<Opening, "session" | "pause" | "isStep" | "isAtomic" | "final" | "reach" | "topic"> => {
   const { caller, engine, fiber, options, placement } = request
-  const loneCall = compiled.callAt(0)
-  const isStep = findCompositeCaller(caller) && loneCall?.node.options.isStep
-  const scope = enclosingAtomicScope(fiber)
+  // present if the whole plan is one call
+  const onlyCall = compiled.callAt(0)
+  const isStep = caller && findCompositeCaller(caller) && onlyCall?.node.options.isStep
+  const scope = fiber.getRef(CurrentAtomic) === undefined ? undefined : enclosingAtomicScope(fiber)
+  // once the final call of an atomic scope may have happened, the scope's earlier writes must stay
   const writesBeforeFinal = options.final === true ? scope && listWritesBeforeFinalCall(scope) : undefined
   const isInCallOrJob = caller !== undefined || engine.job !== undefined
   // the log omits the field unless it is true
   const isAtomic = isInCallOrJob && scope !== undefined ? (true as const) : undefined
-  const lateWorkSupport = judgeLateWorkSupport(request, compiled, context.services)
-  const { pause, session } = placement ?? {}
-  const agentInputDigest = loneCall && agentInputDigestOf(loneCall.tool)
+  // whether the inbox's worker could probe or undo these calls later, with the application's own tools and services
+  const lateWorkSupport = engine.job && judgeLateWorkSupport(request, compiled, context.services)
+  const { pause: sleepMillis, session } = placement ?? {}
+  // lets a replay notice that two agents in one handler have swapped places
+  const agentInputDigest = onlyCall && agentInputDigestOf(onlyCall.tool)
   return omitUndefined({
     session,
-    pause,
+    pause: sleepMillis,
     isStep,
     isAtomic,
     final: writesBeforeFinal,

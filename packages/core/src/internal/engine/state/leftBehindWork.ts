@@ -26,7 +26,9 @@ interface LeftBehindWrite {
 export class LeftBehindWork {
   /** What this run itself has left behind. */
   readonly ofThisRun = new Set<Attempt | RunningUndo>()
-  /** By call: the sets of its closed child runs, at any depth. We share those sets, so that we see their members end. */
+  /**
+   * By call: the sets of its closed child runs, at any depth. We share those sets, so that we see their members end.
+   */
   private insideCalls: Map<number, ReadonlyArray<StillRunning>> | undefined
   /**
    * By call: the writes that its child runs have left behind. While such a write runs, the call's other child runs may

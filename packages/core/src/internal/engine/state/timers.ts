@@ -55,7 +55,9 @@ export class Timers {
   private readonly wake: () => void
   private readonly isStalledSince: ((since: number) => boolean) | undefined
 
-  /** `wake` signals that {@link takeDue} has work. `isStalledSince` says whether the log has stalled since a given time. */
+  /**
+   * `wake` signals that {@link takeDue} has work. `isStalledSince` says whether the log has stalled since a given time.
+   */
   constructor(
     clock: Clock,
     fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>,

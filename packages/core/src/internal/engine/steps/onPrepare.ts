@@ -106,7 +106,10 @@ export const makeLiveRun = (
   return live
 }
 
-/** Returns `undefined` if nobody would see the spans. Effect's own tracer keeps them in memory, and shows them to nobody. */
+/**
+ * Returns `undefined` if nobody would see the spans. Effect's own tracer keeps them in memory, and shows them to
+ * nobody.
+ */
 export const tracerOf = (fiber: Fiber.Fiber<unknown, unknown>): Tracer.Tracer | undefined => {
   const tracer = fiber.getRef(Tracer.Tracer)
   return tracer !== Tracer.nativeTracer && fiber.getRef(References.TracerEnabled) ? tracer : undefined

@@ -1,13 +1,15 @@
 /**
- * The session may fail a fan-out (one execution of a plan: the request to the model, or its calls) before anything
- * starts.
+ * Decides what follows if the session refuses to start a request to the model, or the calls of a turn.
+ *
+ * If the budget is spent, for example, the agent has not failed: it ends with `BudgetExceeded`, and the application gets
+ * the conversation so far.
  */
 import * as Effect from "effect/Effect"
 import * as End from "../../End.ts"
 import type { RunError } from "../options/agent.ts"
 import { type AgentRun, type AgentState, endFields } from "./run/runState.ts"
 
-/** A spent budget, and a cancelled or replaced fan-out, end the reply. Any other error fails the run. */
+/** A spent budget, and a fan-out that was cancelled or replaced, give an `End`. Any other error fails the run. */
 export const endAfterSessionError = (
   run: AgentRun,
   state: AgentState,
@@ -15,15 +17,13 @@ export const endAfterSessionError = (
 ): Effect.Effect<End.End, RunError> => {
   if (error._tag !== "SessionError") return Effect.fail(error)
   const { reason } = error
-  const common = endFields(run, state)
+  const fields = endFields(run, state)
   if (reason._tag === "BudgetExceeded")
-    return Effect.succeed(new End.BudgetExceeded({ ...common, why: reason.message }))
-  if (reason._tag === "Superseded")
-    return Effect.succeed(
-      new End.Stopped({
-        ...common,
-        by: { source: reason.by === "cancel" ? "user" : "replan", reason: reason.message }
-      })
-    )
+    return Effect.succeed(new End.BudgetExceeded({ ...fields, why: reason.message }))
+  if (reason._tag === "Superseded") {
+    // the application has called `session.cancel` or `session.replan` before our fan-out could start
+    const source = reason.by === "cancel" ? "user" : "replan"
+    return Effect.succeed(new End.Stopped({ ...fields, by: { source, reason: reason.message } }))
+  }
   return Effect.fail(error)
 }

@@ -142,7 +142,7 @@ export class AsyncTurns {
   }
 
   /** Whether calls still run, or the loop has yet to judge how an async turn has ended. */
-  get hasLateWork(): boolean {
+  get hasCallsOrErrors(): boolean {
     return !this.isEmpty || this.errors.length > 0
   }
 

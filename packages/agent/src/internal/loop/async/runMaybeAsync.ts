@@ -11,7 +11,7 @@ import type * as Ai from "../../provider/ai.ts"
 import { answerHeldNotice } from "../../provider/prompt/heldAnswers.ts"
 import { hasBehaviour } from "../../rules.ts"
 import type { Turn } from "../../turn/readTurn.ts"
-import type { again, LoopEffect, LoopReturn } from "../next.ts"
+import type { anotherTurn, LoopEffect, LoopReturn } from "../next.ts"
 import { addResults, type AgentRun, type AgentState } from "../run/runState.ts"
 import { findOverlap, isMarkedAsync, requireOverlap, takeLateResults } from "./collect.ts"
 import { AsyncTurn, type ResultSource, type TurnError } from "./asyncTurns.ts"
@@ -119,7 +119,7 @@ export const runMaybeAsync = Effect.fnUntraced(function* <A>(
   state: AgentState,
   source: ResultSource,
   running: LoopEffect<A, TurnError>
-): LoopReturn<A | typeof again, TurnError> {
+): LoopReturn<A | typeof anotherTurn, TurnError> {
   const { asyncTurns, turnStops } = run
   const overlap = requireOverlap(run)
   // a handle on the fan-out that `running` is about to start

@@ -14,7 +14,7 @@ import { describeDoubled } from "./doubled.ts"
 import { isStrandedWrite, type Need } from "./finals.ts"
 import { judgeNeedByHeirs } from "./heirs.ts"
 import { judgeNeedByLateFinals, type BlockedByFinal } from "./lateFinals.ts"
-import { judgeNeedByLoneFinals } from "./loneFinals.ts"
+import { judgeNeedByRetriedFinals } from "./retriedFinals.ts"
 import { type Item, type SessionSnapshot, readInboxSnapshot } from "./rows.ts"
 
 export const heldBackReason = "a final call that needs this write is running, or may have happened"
@@ -31,7 +31,7 @@ const judgeNeed = Effect.fnUntraced(function* (
   if (isStrandedWrite(entry)) {
     const needByHeirs = yield* judgeNeedByHeirs(log, entry.session, snapshot, unsettledWrite!)
     return needByHeirs === "unneeded"
-      ? yield* judgeNeedByLoneFinals(log, entry.session, snapshot.history, unsettledWrite!)
+      ? yield* judgeNeedByRetriedFinals(log, entry.session, snapshot.history, unsettledWrite!)
       : needByHeirs
   }
   // An undo that is in flight cannot be cancelled, so it is too late to keep the write.

@@ -1,7 +1,7 @@
 /**
  * Compares the services of two runs, so that nobody continues the conversation of another user.
  */
-import { incidentalServiceKeys } from "@toolscope/core/internal/shared/replay"
+import { isIncidentalService } from "@toolscope/core/internal/shared/replay"
 import { isTransactionKey } from "@toolscope/core/internal/shared/transactions"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -24,8 +24,8 @@ const makeDifferenceFinder =
     [...new Set([...before.keys(), ...now.keys()])].find((key) => {
       // the writes of a transaction that has ended may have been rolled back
       if (isTransactionKey(key)) return before.get(key) !== now.get(key)
-      // `incidentalServiceKeys` matches the services that only steer or observe a run
-      return !incidentalServiceKeys.test(key) && !isProviderKey(key) && !isSame(before.get(key), now.get(key))
+      // an incidental service only steers or observes a run
+      return !isIncidentalService(key) && !isProviderKey(key) && !isSame(before.get(key), now.get(key))
     })
 
 /** The key of a service that is not equal in both. */

@@ -1,12 +1,13 @@
 /**
- * Turns any value into JSON. A tool may return or throw a value that is cyclic, huge, a function, or throws when it is
- * read.
+ * Turns any value into JSON, and has the small functions on JSON and on errors that all layers use.
  *
- * A **client's object** is an error or a response of a library such as an HTTP client. It may lead to its request, and
- * so to credentials. We therefore keep only some of its fields (`clients/`).
+ * A tool may return or throw anything: a value that is cyclic, huge, a function, or throws when it is read. A report, a
+ * log and a model still need JSON. So `sanitize({ id: 1n, parent: itself })` is `{ id: "1", parent: "[circular]" }`.
  *
- * The `sanitize` functions differ in their reader. `sanitize` and `sanitizeError` are for people and models, and
- * truncate a huge value. Those with `Whole` in their name are for a log, and truncate nothing.
+ * An error or a response of a library such as Axios, a *client's object*, may also lead to its request, and so to
+ * credentials. We therefore keep only some of its fields, which the files in `clients/` choose.
+ *
+ * The `sanitize` functions differ only in who reads their result: see `Reader`.
  */
 import * as Cause from "effect/Cause"
 import * as Equal from "effect/Equal"
@@ -31,11 +32,174 @@ import { rememberOriginal } from "../secrets/hiddenFields.ts"
 import { isRefusal } from "../refusal.ts"
 import { withoutUrlSecrets } from "../secrets/urlSecrets.ts"
 
+// ---- any value as JSON
+
+/**
+ * Who reads the JSON. That decides what is left out:
+ *
+ * | reader | gets | a huge value | of a client's object | a `toJSON` is called |
+ * | --- | --- | --- | --- | --- |
+ * | `person` | a value to show, also to a model | is truncated | the readable fields | always |
+ * | `errorReport` | an error, with credentials masked | is truncated | the readable fields | never |
+ * | `errorReplay` | the same, for code that may inspect it | is truncated | all plain data | never |
+ * | `valueLog` | a value to store | stays whole | the readable fields | if it has no other fields |
+ * | `resultLog` | the result of a call, with its bytes | stays whole | all plain data | if it has no other fields |
+ * | `errorLog` | an error to store | stays whole | all plain data | if it has no other fields |
+ */
+type Reader = "person" | "errorReport" | "errorReplay" | "valueLog" | "resultLog" | "errorLog"
+
+const isLog = (reader: Reader): boolean => reader === "valueLog" || reader === "resultLog" || reader === "errorLog"
+
+const getsMaskedError = (reader: Reader): boolean => reader === "errorReport" || reader === "errorReplay"
+
+const getsError = (reader: Reader): boolean => getsMaskedError(reader) || reader === "errorLog"
+
+/** A replay gives these values to the application's code, which may read the data of a client's object. */
+const getsClientData = (reader: Reader): boolean =>
+  reader === "resultLog" || reader === "errorLog" || reader === "errorReplay"
+
+/** Returns `u` as JSON for people or a model, and describes every part that is not JSON. Never throws. */
+export const sanitize = (u: unknown): Json => toJsonValue(u, beginWalk("person"))
+
+/** Returns {@link sanitize} of a value that holds a client's object or a `toJSON`, which may leave fields out, and `undefined` for any other. */
+export const sanitizeIfHidingFields = (u: unknown): Json | undefined => {
+  const walk = beginWalk("person")
+  const json = toJsonValue(u, walk)
+  return walk.mayHaveHiddenFields ? json : undefined
+}
+
+/** For a log: truncates nothing, and keeps the fields that a `toJSON` omits, because a replay needs the whole value. */
+export const sanitizeWhole = (u: unknown): Json => toJsonValue(u, beginWalk("valueLog"))
+
+/** Like {@link sanitizeWhole}, for the stored result of a call: also keeps bytes, and the data of a client's objects. */
+export const sanitizeResult = (u: unknown, onBytes: Walk["onBytes"]): Json => {
+  const walk = beginWalk("resultLog")
+  walk.onBytes = onBytes
+  return toJsonValue(u, walk)
+}
+
+/** For an error in a report. Pass `isEncoded` if a schema has encoded `u`: the fields that it declares then stay. */
+export const sanitizeError = (u: unknown, isEncoded: boolean = false): Json =>
+  errorToJsonFor("errorReport", u, isEncoded)
+
+/** Like {@link sanitizeError}, but keeps the data of a client's objects, which a replay may read. */
+export const sanitizeForReplay = (u: unknown): Json => errorToJsonFor("errorReplay", u, /* isEncoded */ false)
+
+/** For an error in a log: keeps the data of a client's objects, and truncates nothing. */
+export const sanitizeWholeError = (u: unknown, isEncoded: boolean = false): Json =>
+  errorToJsonFor("errorLog", u, isEncoded)
+
+const errorToJsonFor = (reader: Reader, u: unknown, isEncoded: boolean): Json => {
+  const walk = beginWalk(reader)
+  walk.isInUndeclaredError = !isEncoded
+  return toJsonValue(u, walk)
+}
+
+/** The state of one conversion to JSON. */
+interface Walk {
+  readonly reader: Reader
+  /** The objects that contain the current value, by which a cycle is detected. */
+  readonly ancestors: Array<object>
+  /** How many more values may be visited. */
+  valuesLeft: number
+  /** Whether the current value is inside an error whose fields no schema has declared. Any of them may hold a secret. */
+  isInUndeclaredError: boolean
+  /** Whether the walk has met a client's object or a `toJSON`. */
+  mayHaveHiddenFields: boolean
+  /** The failed fan-outs that this walk has written in full. */
+  writtenFanoutErrors: Set<Error> | undefined
+  /** Returns the JSON for binary data. Default: a note about its size. */
+  onBytes: ((bytes: ArrayBuffer | ArrayBufferView) => Json) | undefined
+}
+
 /** A walk that truncates stops after so many values. */
 const maxValues = 1_000_000
 
-/** Returns `u` as JSON, and describes every part that is not JSON. Never throws. */
-export const sanitize = (u: unknown): Json => toJsonValue(u, [], { valuesLeft: maxValues, isShown: true })
+/** Keeps the recursion within the call stack. */
+const maxDepth = 1_000
+
+/** Sets every field, so that all walks have one shape, which keeps the code that reads them fast. */
+const beginWalk = (reader: Reader): Walk => ({
+  reader,
+  ancestors: [],
+  valuesLeft: isLog(reader) ? Infinity : maxValues,
+  isInUndeclaredError: false,
+  mayHaveHiddenFields: false,
+  writtenFanoutErrors: undefined,
+  onBytes: undefined
+})
+
+const toJsonValue = (u: unknown, walk: Walk): Json => {
+  if (walk.valuesLeft-- <= 0) return "[truncated]"
+  switch (typeof u) {
+    case "string":
+      // an error often quotes the URL of its request, which may hold a token
+      return walk.isInUndeclaredError || getsError(walk.reader) ? withoutUrlSecrets(u) : u
+    case "boolean":
+      return u
+    case "number":
+      return Number.isFinite(u) ? u : String(u)
+    case "bigint":
+      return String(u)
+    case "undefined":
+      return null
+    case "symbol":
+      return String(u)
+    case "object":
+      if (u === null) return null
+  }
+  const object = u as object
+  const { ancestors, isInUndeclaredError } = walk
+  if (ancestors.includes(object)) return "[circular]"
+  if (ancestors.length > maxDepth) return "[too deep]"
+  ancestors.push(object)
+  try {
+    return objectToJson(object, walk)
+  } catch (defect) {
+    return `[unreadable: ${describe(defect)}]`
+  } finally {
+    ancestors.pop()
+    // `errorToJson` sets this for the fields of its error only
+    walk.isInUndeclaredError = isInUndeclaredError
+  }
+}
+
+const objectToJson = (object: object, walk: Walk): Json => {
+  const toDeclaredForm = getsError(walk.reader) ? declaredFormEncoders.get(object) : undefined
+  if (toDeclaredForm !== undefined) return fieldsToJson(toDeclaredForm(object), walk)
+  if (typeof object === "function") return `[function ${object.name}]`
+  if (Array.isArray(object)) return object.map((item) => toJsonValue(item, walk))
+  if (Redacted.isRedacted(object)) return (object as { readonly toString: () => string }).toString()
+  if (object instanceof Date) return Number.isNaN(object.getTime()) ? "Invalid Date" : object.toISOString()
+  // a client's error that comes from the log may be no `Error`, but has a key that marks it
+  if (object instanceof Error || clientMarkKeys.error in object) return errorToJson(object as Error, walk)
+  if (object instanceof Map || object instanceof Set) return [...object].map((item) => toJsonValue(item, walk))
+  if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
+    return walk.onBytes?.(object) ?? `[${object.byteLength} bytes]`
+  if (isResponse(object)) {
+    walk.mayHaveHiddenFields = true
+    if (getsClientData(walk.reader)) return fieldsToJson(storableResponse(object), walk)
+    if (!walk.isInUndeclaredError) return fieldsToJson(statusAndBody(object), walk)
+  }
+  // inside an error, reduce every object of a client, such as its request or its response, to what a person needs
+  const readable = walk.isInUndeclaredError ? readablePart(object) : object
+  if (readable !== object) return fieldsToJson(readable, walk)
+  return recordToJson(object, walk)
+}
+
+/** Converts a plain object, or an instance of a class that we do not know. */
+const recordToJson = (object: object, walk: Walk): Json => {
+  const { toJSON } = object as { readonly toJSON?: unknown }
+  if (getsMaskedError(walk.reader)) return withoutCredentials(fieldsToJson(object, walk))
+  // an object such as a `URL` has no visible fields
+  if (typeof toJSON === "function" && Object.keys(object).length === 0) return toJsonValue(toJSON.call(object), walk)
+  if (walk.reader !== "person" || !hasCustomToJson(object)) return fieldsToJson(object, walk)
+  walk.mayHaveHiddenFields = true
+  const json = (toJSON as () => unknown).call(object)
+  if (!isRecord(json) || json instanceof Date) return toJsonValue(json, walk)
+  // as in `JSON.stringify`, the `toJSON` of the result is not called
+  return fieldsToJson({ ...json, toJSON: undefined }, walk)
+}
 
 /**
  * Whether a `toJSON` decides which fields are shown. That of the data types of Effect (which have `pipe`) is only for
@@ -44,45 +208,75 @@ export const sanitize = (u: unknown): Json => toJsonValue(u, [], { valuesLeft: m
 const hasCustomToJson = (object: object): boolean =>
   "toJSON" in object && typeof object.toJSON === "function" && !("pipe" in object)
 
-/** Returns {@link sanitize} of a value that holds a client's object or a `toJSON`, which may leave fields out, and `undefined` for any other. */
-export const sanitizeIfHidingFields = (u: unknown): Json | undefined => {
-  const walk: Walk = { valuesLeft: maxValues, isShown: true }
-  const json = toJsonValue(u, [], walk)
-  return walk.mayHaveHiddenFields === true ? json : undefined
+const errorToJson = (error: Error, walk: Walk): Json => {
+  walk.isInUndeclaredError = true
+  let fields: object = error
+  if (isRepeatedFanoutError(error, walk)) fields = { _tag: "FanoutError" }
+  else if (isLibraryError(error)) {
+    walk.mayHaveHiddenFields = true
+    fields = getsClientData(walk.reader) ? storableError(error) : readableFields(error)
+  }
+  const json = {
+    name: toJsonValue(error.name, walk),
+    message: toJsonValue(error.message, walk),
+    ...fieldsToJson(fields, walk)
+  }
+  return getsMaskedError(walk.reader) ? withoutCredentials(json) : json
 }
 
-/** Like {@link sanitize}, but truncates nothing and keeps the fields that a `toJSON` omits, because a replay needs the whole value. */
-export const sanitizeWhole = (u: unknown): Json => toJsonValue(u, [], { valuesLeft: Infinity })
-
-/** Like {@link sanitizeWhole}, for the stored result of a call: also keeps bytes, and the data of a client's objects. */
-export const sanitizeResult = (u: unknown, onBytes: Walk["onBytes"]): Json =>
-  toJsonValue(u, [], { valuesLeft: Infinity, onBytes, keepsClientData: true })
+/**
+ * A tool may put the `headers` and the `auth` of a request into its own error. Masks the usual credentials among them,
+ * and keeps all other headers.
+ */
+const withoutCredentials = (json: Json): Json => {
+  if (!isRecord(json) || !isRecord(json["headers"])) return json
+  const maskFields = (fields: object, secretName: RegExp) =>
+    Object.fromEntries(
+      Object.entries(fields).map(([key, value]) => [key, secretName.test(key) ? "<redacted>" : (value as Json)])
+    )
+  return {
+    ...maskFields(json, /^auth$/),
+    headers: maskFields(json["headers"], /authorization|cookie|api-?key|secret|token$/i)
+  }
+}
 
 /**
- * Like {@link sanitize}, but leaves out a client's objects (`clientObjects.ts`), and never calls `toJSON`. `isEncoded`:
- * a schema has declared the fields of `u`, so they stay.
+ * Whether this walk has already written this `FanoutError`. Such an error holds each inner error twice, in its reason
+ * and its report. So each level of child runs would otherwise double the JSON.
  */
-export const sanitizeError = (u: unknown, isEncoded: boolean = false): Json =>
-  toJsonValue(u, [], { valuesLeft: maxValues, isReportedError: true, isInUndeclaredError: !isEncoded })
+const isRepeatedFanoutError = (error: Error, walk: Walk): boolean => {
+  if (!getsMaskedError(walk.reader) || readStringField(error, "_tag") !== "FanoutError") return false
+  const written = (walk.writtenFanoutErrors ??= new Set())
+  if (written.has(error)) return true
+  written.add(error)
+  return false
+}
 
-/** Like {@link sanitizeError}, but keeps the data of a client's objects (`clientData.ts`), which a replay may read. */
-export const sanitizeForReplay = (u: unknown): Json =>
-  toJsonValue(u, [], { valuesLeft: maxValues, isReportedError: true, isInUndeclaredError: true, keepsClientData: true })
+const fieldsToJson = (object: object, walk: Walk): { [key: string]: Json } => {
+  const json: { [key: string]: Json } = {}
+  for (const key of Object.keys(object)) {
+    const value = (object as Record<string, unknown>)[key]
+    if (value !== undefined) defineField(json, key, toJsonValue(value, walk))
+  }
+  return json
+}
 
-/** Like {@link sanitizeForReplay}, but truncates nothing, because the log stores the result. */
-export const sanitizeWholeError = (u: unknown, isEncoded: boolean = false): Json =>
-  toJsonValue(u, [], {
-    valuesLeft: Infinity,
-    isStoredError: true,
-    isInUndeclaredError: !isEncoded,
-    keepsClientData: true
-  })
+/** Sets an own property, even if its name is `__proto__`. */
+const defineField = (object: object, key: PropertyKey, value: unknown): void => {
+  // assigning is several times faster, but would reach a member of the prototype
+  if (key in object) Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true })
+  else (object as Record<PropertyKey, unknown>)[key] = value
+}
 
-/** Replaces a client's response or error, for code that writes JSON by itself. Returns any other value as it is. */
+// ---- values for frameworks that write JSON themselves
+
+/** Replaces a client's response, or any error, by its readable fields. Does not search inside other values. Returns any other value as it is. */
 export const withoutClient = (u: unknown): unknown => {
   if (isResponse(u)) return statusAndBody(u)
+  // a client's error that comes from the log may be no `Error`, but has a key that marks it
   if (!(u instanceof Error) && !(isRecord(u) && clientMarkKeys.error in u)) return u
   const fields: object = readableFields(u)
+  // if no field had to go, the error's own `toJSON` decides what is shown
   return sanitizeError(fields === u && "toJSON" in u ? (u.toJSON as () => unknown)() : { ...fields })
 }
 
@@ -93,12 +287,14 @@ export const withoutClient = (u: unknown): unknown => {
 export const withoutClients = (u: unknown, replacements: Map<object, unknown> = new Map()): unknown => {
   if (typeof u !== "object" || u === null || ArrayBuffer.isView(u)) return u
   if (replacements.has(u)) return replacements.get(u)
+  // register the value before searching it, because it may contain itself
   replacements.set(u, u)
   try {
     replacements.set(u, replaceClients(u, replacements))
   } catch {
     // The value throws when it is read. Leave it as it is, because the framework cannot read it either.
   }
+  // the framework may give the copy back to us, and then we need its original
   rememberOriginal(replacements.get(u), u)
   return replacements.get(u)
 }
@@ -122,7 +318,8 @@ const replaceClients = (object: object, replacements: Map<object, unknown>): unk
 
 /** A class with a `toJSON` stays as it is, unless it shows a client's object. LangGraph must recognise its messages and commands. */
 const replaceClientsBehindToJson = (object: object, replacements: Map<object, unknown>): unknown => {
-  if ("lc_serializable" in object || "lg_name" in object) return object
+  const belongsToLangGraph = "lc_serializable" in object || "lg_name" in object
+  if (belongsToLangGraph) return object
   const json = (object as { readonly toJSON: () => unknown }).toJSON()
   const reduced = withoutClients(json, replacements)
   return Object.is(reduced, json) ? object : reduced
@@ -130,164 +327,23 @@ const replaceClientsBehindToJson = (object: object, replacements: Map<object, un
 
 const holdsRequest = (u: unknown): boolean => isRecord(u) && Object.values(u).some(isHttpMessage)
 
+// ---- errors
+
 /**
- * How to show the parts of a report when they appear inside an error. Each function applies the schemas of the
- * report's tools, because the fields that they omit may hold credentials.
+ * An error may hold a report, as a `FanoutError` does. The parts of a report have a function attached, which encodes them
+ * with the schemas of their tools. We show only that declared form, because the fields that a schema omits may hold
+ * credentials.
  */
 export const declaredFormEncoders = makeAttachment<object, (part: any) => object>()
 
-/** An error as `encode` shows it, with its name and message. */
+/** Returns an `Error` with only the fields that `encode`, the schema of the tool's errors, declares, and its name and message. */
 export const encodeErrorAsDeclared = (error: unknown, encode: (error: unknown) => unknown): unknown => {
   if (error === undefined || isCallError(error)) return error
   const encoded = encode(error)
-  // in this order, because `instanceof` throws for a revoked proxy, which no schema encodes
+  // Compare first, because `instanceof` throws for a revoked proxy. No schema encodes one, so it is returned unchanged.
   return encoded !== error && error instanceof Error && isRecord(encoded)
     ? Object.assign(new Error(error.message), { name: error.name }, encoded)
     : encoded
-}
-
-/** The mode and the state of one conversion to JSON. */
-interface Walk {
-  /** People or a model read the result, so a `toJSON` decides which fields it has. */
-  readonly isShown?: true
-  /** Set once the walk has met a client's object or a `toJSON`. */
-  mayHaveHiddenFields?: true
-  /** The value is an error for a report: no `toJSON` is called, and credentials are masked. */
-  readonly isReportedError?: true
-  /** The value is an error for the log. */
-  readonly isStoredError?: true
-  /** Keep the plain data of a client's objects, which a replay may read. */
-  readonly keepsClientData?: true
-  /** Whether the walk is now inside an error whose fields no schema has declared. */
-  isInUndeclaredError?: boolean | undefined
-  /** The failed fan-outs that this walk has written in full. */
-  writtenFanoutErrors?: Set<Error>
-  /** How many more values may be visited. */
-  valuesLeft: number
-  /** Returns the JSON for binary data. Default: a note about its size. */
-  readonly onBytes?: ((bytes: ArrayBuffer | ArrayBufferView) => Json) | undefined
-}
-
-/** `ancestors` are the objects that contain `u`, by which a cycle is detected. A walk starts with none. */
-const toJsonValue = (u: unknown, ancestors: Array<object>, walk: Walk): Json => {
-  if (walk.valuesLeft-- <= 0) return "[truncated]"
-  switch (typeof u) {
-    case "string":
-      return (walk.isReportedError ?? walk.isStoredError ?? walk.isInUndeclaredError) ? withoutUrlSecrets(u) : u
-    case "boolean":
-      return u
-    case "number":
-      return Number.isFinite(u) ? u : String(u)
-    case "bigint":
-      return String(u)
-    case "undefined":
-      return null
-    case "symbol":
-      return String(u)
-    case "object":
-      if (u === null) return null
-  }
-  const object = u as object
-  if (ancestors.includes(object)) return "[circular]"
-  if (ancestors.length > 1_000) return "[too deep]"
-  ancestors.push(object)
-  const { isInUndeclaredError } = walk
-  try {
-    const toDeclaredForm = (walk.isReportedError ?? walk.isStoredError) && declaredFormEncoders.get(object)
-    if (toDeclaredForm) return fieldsToJson(toDeclaredForm(object), ancestors, walk)
-    if (typeof object === "function") return `[function ${object.name}]`
-    if (Array.isArray(object)) return object.map((item) => toJsonValue(item, ancestors, walk))
-    if (Redacted.isRedacted(object)) return (object as { readonly toString: () => string }).toString()
-    if (object instanceof Date) return Number.isNaN(object.getTime()) ? "Invalid Date" : object.toISOString()
-    if (object instanceof Error || clientMarkKeys.error in object) return errorToJson(object as Error, ancestors, walk)
-    if (object instanceof Map || object instanceof Set)
-      return [...object].map((item) => toJsonValue(item, ancestors, walk))
-    if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
-      return walk.onBytes?.(object) ?? `[${object.byteLength} bytes]`
-    if (isResponse(object)) {
-      walk.mayHaveHiddenFields = true
-      if (walk.keepsClientData) return fieldsToJson(storableResponse(object), ancestors, walk)
-      if (isInUndeclaredError !== true) return fieldsToJson(statusAndBody(object), ancestors, walk)
-    }
-    const readable = isInUndeclaredError === true ? readablePart(object) : object
-    if (readable !== object) return fieldsToJson(readable, ancestors, walk)
-    const { toJSON } = object as { readonly toJSON?: unknown }
-    // an object such as a `URL` has no visible fields
-    const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && walk.isReportedError !== true
-    if (isOpaque) return toJsonValue(toJSON.call(object), ancestors, walk)
-    if (walk.isReportedError) return withoutCredentials(fieldsToJson(object, ancestors, walk))
-    if (walk.isShown !== true || !hasCustomToJson(object)) return fieldsToJson(object, ancestors, walk)
-    walk.mayHaveHiddenFields = true
-    const json = (toJSON as () => unknown).call(object)
-    // as in `JSON.stringify`, the `toJSON` of the result is not called
-    if (!isRecord(json) || json instanceof Date) return toJsonValue(json, ancestors, walk)
-    return fieldsToJson({ ...json, toJSON: undefined }, ancestors, walk)
-  } catch (defect) {
-    return `[unreadable: ${describe(defect)}]`
-  } finally {
-    ancestors.pop()
-    walk.isInUndeclaredError = isInUndeclaredError
-  }
-}
-
-const errorToJson = (error: Error, ancestors: Array<object>, walk: Walk): Json => {
-  walk.isInUndeclaredError = true
-  let fields: object = error
-  if (isRepeatedFanoutError(error, walk)) fields = { _tag: "FanoutError" }
-  else if (isLibraryError(error)) {
-    walk.mayHaveHiddenFields = true
-    fields = walk.keepsClientData ? storableError(error) : readableFields(error)
-  }
-  const json = {
-    name: toJsonValue(error.name, ancestors, walk),
-    message: toJsonValue(error.message, ancestors, walk),
-    ...fieldsToJson(fields, ancestors, walk)
-  }
-  return walk.isReportedError ? withoutCredentials(json) : json
-}
-
-/**
- * Masks the usual credentials in an object with `headers`. A tool may put headers into its own error, and the others
- * stay.
- */
-const withoutCredentials = (json: Json): Json => {
-  if (!isRecord(json) || !isRecord(json["headers"])) return json
-  const maskFields = (fields: object, secretName: RegExp) =>
-    Object.fromEntries(
-      Object.entries(fields).map(([key, value]) => [key, secretName.test(key) ? "<redacted>" : (value as Json)])
-    )
-  return {
-    ...maskFields(json, /^auth$/),
-    headers: maskFields(json["headers"], /authorization|cookie|api-?key|secret|token$/i)
-  }
-}
-
-/**
- * Whether this walk has already written this `FanoutError`. Such an error holds each inner error twice, in its reason
- * and its report. So each level of child runs would otherwise double the JSON.
- */
-const isRepeatedFanoutError = (error: Error, walk: Walk): boolean => {
-  if (walk.isReportedError !== true || readStringField(error, "_tag") !== "FanoutError") return false
-  const written = (walk.writtenFanoutErrors ??= new Set())
-  if (written.has(error)) return true
-  written.add(error)
-  return false
-}
-
-const fieldsToJson = (object: object, ancestors: Array<object>, walk: Walk): { [key: string]: Json } => {
-  const json: { [key: string]: Json } = {}
-  for (const key of Object.keys(object)) {
-    const value = (object as Record<string, unknown>)[key]
-    if (value !== undefined) defineField(json, key, toJsonValue(value, ancestors, walk))
-  }
-  return json
-}
-
-/** Sets an own property, even if its name is `__proto__`. */
-const defineField = (object: object, key: PropertyKey, value: unknown): void => {
-  // assigning is several times faster, but would reach a member of the prototype
-  if (key in object) Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true })
-  else (object as Record<PropertyKey, unknown>)[key] = value
 }
 
 /** Returns an error as `{ _tag, message, details }`. `encode` encodes the errors that a tool declares. */
@@ -297,6 +353,7 @@ export const errorToFailureJson = (
 ): { readonly _tag: string; readonly message: string; readonly details?: Json } => {
   if (isCallError(e)) {
     const { _tag, ...fields } = e.reason
+    // a model reads only the message of a `Refusal`
     if (_tag === "Rejected" && isRefusal(e.cause)) return { _tag, message: e.message }
     const details = sanitizeError(fields)
     return Object.keys(fields).length === 0 ? { _tag, message: e.message } : { _tag, message: e.message, details }
@@ -304,7 +361,8 @@ export const errorToFailureJson = (
   const tag = readStringField(e, "_tag") ?? readStringField(e, "name") ?? "Error"
   const message = readStringField(e, "message") ?? (typeof e === "string" ? e : "")
   const encoded = encode(e)
-  return { _tag: tag, message: withoutUrlSecrets(message), details: sanitizeError(encoded, encoded !== e) }
+  const isDeclared = encoded !== e
+  return { _tag: tag, message: withoutUrlSecrets(message), details: sanitizeError(encoded, isDeclared) }
 }
 
 /** Rebuilds an `Error` from the JSON that {@link sanitize} made of it. */
@@ -345,6 +403,8 @@ export const readStringField = (u: unknown, key: string): string | undefined => 
   }
 }
 
+// ---- comparing values
+
 /** Copies a value with the keys of all its objects sorted, because their order means nothing. */
 export const withSortedKeys = (value: unknown): unknown => {
   if (Array.isArray(value)) return value.map(withSortedKeys)
@@ -359,6 +419,7 @@ export const withSortedKeys = (value: unknown): unknown => {
 /**
  * Prepares a value for `Equal.equals`, which cannot see private fields. Like `JSON.stringify`, this calls `toJSON` and
  * drops `undefined` fields. But it keeps the content that JSON would lose, such as secrets, getters and maps.
+ * `copies` has the result for each object that was already converted.
  */
 export const toComparable = (u: unknown, copies: WeakMap<object, unknown>): unknown => {
   if (typeof u !== "object" || u === null) return u
@@ -390,9 +451,13 @@ const gettersOf = (prototype: unknown): ReadonlyArray<string> => {
   return [...getters.map(([key]) => key), ...gettersOf(Object.getPrototypeOf(prototype))]
 }
 
-/** Compares without recursion, in any order of keys. JSON stores `Infinity` as `null`, so those two match. */
+/**
+ * Compares in any order of keys, and without recursion, so that no depth overflows the stack. JSON stores `Infinity` as
+ * `null`, so those two match.
+ */
 export const isSameJson = (current: Json, stored: Json): boolean => {
   const pairs: Array<readonly [unknown, unknown]> = [[current, stored]]
+  // the loop also visits the pairs that it adds
   for (const [a, b] of pairs) {
     if (isRecord(a) && isRecord(b)) for (const key of Object.keys({ ...a, ...b })) pairs.push([a[key], b[key]])
     else if (Array.isArray(a) && Array.isArray(b) && a.length === b.length) a.forEach((x, i) => pairs.push([x, b[i]]))
@@ -400,6 +465,8 @@ export const isSameJson = (current: Json, stored: Json): boolean => {
   }
   return true
 }
+
+// ---- small helpers
 
 /** Whether the value is JSON, apart from its dates and its `undefined` fields. Never throws. */
 export const isPlainJson = (u: unknown): boolean => {
@@ -412,7 +479,7 @@ export const isPlainJson = (u: unknown): boolean => {
 
 const isPlainAt = (u: unknown, depth: number): boolean => {
   // a cyclic value is deeper than any limit
-  if (depth > 1_000) return false
+  if (depth > maxDepth) return false
   switch (typeof u) {
     case "string":
     case "boolean":
@@ -431,6 +498,11 @@ const isPlainAt = (u: unknown, depth: number): boolean => {
   }
 }
 
+const maxBriefLength = 60
+
+/** How much stays of a text that is longer than that. */
+const cutBriefLength = 57
+
 /** One short line about any value. Never throws. */
 export const describeValueBriefly = (u: unknown): string => {
   if (u === undefined) return "nothing"
@@ -438,7 +510,7 @@ export const describeValueBriefly = (u: unknown): string => {
   if (typeof u === "object" && u !== null) return "an object"
   if (typeof u !== "string" && typeof u !== "number" && typeof u !== "boolean" && u !== null) return `a ${typeof u}`
   const text = typeof u === "string" ? JSON.stringify(u) : String(u)
-  return text.length > 60 ? `${text.slice(0, 57)}…` : text
+  return text.length > maxBriefLength ? `${text.slice(0, cutBriefLength)}…` : text
 }
 
 /** Returns the JSON Pointer (RFC 6901) of a path; `""` points to the whole document. */

@@ -9,7 +9,7 @@ import type { CallSpec } from "../../plan/node.ts"
 import { mayBatchResult } from "../job/storedResults.ts"
 import type { LiveRun } from "../state/liveRun.ts"
 
-const mayRunAhead = (live: LiveRun): boolean => {
+export const mayRunAhead = (live: LiveRun): boolean => {
   const { context, engine, recorder } = live
   const isReadOnlyRunOfChat = engine.job?.store.mayRunAhead === true && mayBatchResult(live)
   if (!isReadOnlyRunOfChat) return false

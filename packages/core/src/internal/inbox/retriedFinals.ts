@@ -22,7 +22,14 @@ import {
   storedCallAt,
   type StoredRun
 } from "./history.ts"
-import { listCallsInRun, findFinalRun, listCalls, listKeptCalls, listIdentityMailboxes, type Need } from "./finals.ts"
+import {
+  listCallsInRun,
+  findFinalRun,
+  listCalls,
+  listCallsBeforeFinal,
+  listIdentityMailboxes,
+  type Need
+} from "./finals.ts"
 
 /** The request whose payment has not happened. */
 interface Checkout {
@@ -100,7 +107,7 @@ const hasBookedAgain = ({ booking, paymentRun }: Checkout, history: History, ret
   const finalRunOfRetry = findFinalRun(retryCall)
   if (finalRunOfRetry !== undefined) {
     // the retry ends an atomic scope too, and so pays for any write of that scope
-    const earlierCallsInScope = listKeptCalls(history, finalRunOfRetry)
+    const earlierCallsInScope = listCallsBeforeFinal(history, finalRunOfRetry)
     return earlierCallsInScope.some((call) => listKeysOfWrites(call).length > 0)
   }
   // Without a scope, only a later write of the booking's tool counts.

@@ -17,7 +17,7 @@ const areAlternatives = ({ nodes }: CompiledPlan, earlier: CallSpec, later: Call
 }
 
 export const checkSharedKeys = (compiled: CompiledPlan, faults: Faults): void => {
-  if (!compiled.representativeCalls.some(hasOwnKey)) return
+  if (!compiled.oneCallOfEachKind.some(hasOwnKey)) return
   const lastCallByKey = new Map<string, CallSpec>()
   for (const index of compiled.nodes.keys()) {
     const call = compiled.callAt(index)

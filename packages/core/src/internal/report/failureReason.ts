@@ -57,7 +57,7 @@ export const failureReasonOf = (
 }
 
 /** The error thrown by a quorum's `agree` function, if that quorum made the root fail. */
-export const agreeErrorOf = ({
+export const findErrorThrownByAgree = ({
   agreements,
   compiled,
   decisionState

@@ -196,7 +196,7 @@ export const resourceQueuesOf = (
   mayChangeResource: boolean,
   orderingServer?: (spec: CallSpec) => string | undefined
 ): Opening["lines"] => {
-  if (orderingServer === undefined && compiled.representativeCalls.every(({ terms }) => terms.resource === undefined))
+  if (orderingServer === undefined && compiled.oneCallOfEachKind.every(({ terms }) => terms.resource === undefined))
     return undefined
   const queues = new Map<string, { resource: string; readers: Array<number>; writers: Array<number> }>()
   for (const spec of compiled.calls()) {

@@ -15,7 +15,7 @@ import { CurrentJob, Places, type RunningJob } from "../engine/job/state/places.
 import type { Engine } from "../engine/state/liveRun.ts"
 import { enclosingAtomicScope } from "../engine/undo/atomic.ts"
 import type { Job } from "../job/job.ts"
-import { type InputPlace, once, type OnceBlockSession, type PartOptions } from "../job/replay/storedInputs.ts"
+import { type InputPlace, once, type SessionStateForParts, type PartOptions } from "../job/replay/storedInputs.ts"
 import { divergeIfBookmarkUnused, noBookmark, takeBookmark } from "./bookmark.ts"
 import type { Bookmark } from "./types.ts"
 
@@ -24,7 +24,7 @@ interface SessionOfParts {
   readonly id: string
   readonly engine: Engine
   /** The session's counters and budget, which a stored part saves and restores. */
-  readonly savedState: () => OnceBlockSession
+  readonly savedState: () => SessionStateForParts
   /** Counts a part that begins, and returns where the log stores its result. */
   readonly beginPart: () => InputPlace
   readonly hasRunningFanout: () => boolean
@@ -40,7 +40,7 @@ export const isWholeJob = (job: RunningJob | undefined): job is Job =>
 export class SessionParts {
   private readonly session: SessionOfParts
   /** Identifies the job or part that may use the session now, by the object that numbers its runs. Absent outside a job. */
-  private placesOfUser: Places | undefined
+  private placesOfAllowedCode: Places | undefined
   /** The job that has opened the session, until its first use. Only that use can take a bookmark. */
   private jobBeforeFirstUse: Job | undefined
   /** The place of the part that ended last. */
@@ -53,7 +53,7 @@ export class SessionParts {
   /** `fiber` has opened the session. */
   onOpened(fiber: Fiber.Fiber<unknown, unknown>): void {
     const job = currentJobOf(fiber)
-    this.placesOfUser = job?.places
+    this.placesOfAllowedCode = job?.places
     if (isWholeJob(job)) this.jobBeforeFirstUse = job
   }
 
@@ -63,7 +63,7 @@ export class SessionParts {
    */
   once<A, E, R>(part: Effect.Effect<A, E, R>, options: PartOptions<A>): Effect.Effect<A, E, R> {
     return Effect.withFiber((fiber) => {
-      const { placesOfUser: outerPlaces, session } = this
+      const { placesOfAllowedCode: outerPlaces, session } = this
       const job = currentJobOf(fiber)
       // Outside a job's own code, store nothing. A replay skips a handler that has ended, together with its parts.
       if (outerPlaces === undefined || job === undefined) return part
@@ -80,11 +80,11 @@ export class SessionParts {
       const markPartEnded = Effect.sync(() => (partJob.places.hasEnded = true))
       const runPart = Effect.ensuring(Effect.provideService(part, CurrentJob, partJob), markPartEnded)
       return Effect.acquireUseRelease(
-        Effect.sync(() => (this.placesOfUser = partJob.places)),
+        Effect.sync(() => (this.placesOfAllowedCode = partJob.places)),
         () => once(session.savedState(), inputPlace, runPart, options),
         () =>
           Effect.sync(() => {
-            this.placesOfUser = outerPlaces
+            this.placesOfAllowedCode = outerPlaces
             this.lastPartPlace = inputPlace.place
           })
       )
@@ -97,14 +97,14 @@ export class SessionParts {
       const isFirstUseByJob = job !== undefined && currentJobOf(fiber) === job
       if (!isFirstUseByJob || enclosingAtomicScope(fiber) !== undefined) return Effect.succeed(noBookmark)
       this.jobBeforeFirstUse = undefined
-      const isIdle = () => this.placesOfUser === job.places && !this.session.hasRunningFanout()
+      const isIdle = () => this.placesOfAllowedCode === job.places && !this.session.hasRunningFanout()
       return takeBookmark<A>(job, this.session.savedState(), key, () => (isIdle() ? this.lastPartPlace : undefined))
     })
   }
 
   /** Throws unless this fiber runs the job or part that may use the session now. */
   assertMayUseSession(fiber: Fiber.Fiber<unknown, unknown>): void {
-    if (this.placesOfUser !== undefined && currentJobOf(fiber)?.places !== this.placesOfUser)
+    if (this.placesOfAllowedCode !== undefined && currentJobOf(fiber)?.places !== this.placesOfAllowedCode)
       throw new Error(
         `session ${this.session.id} cannot be used here, because a replay could not repeat this request: use the session only in the program or part that opened it; while its session.once runs, use it only inside that part`
       )
@@ -114,8 +114,7 @@ export class SessionParts {
   /** After any other use, the session can no longer take a bookmark. */
   markUsed(): void {
     if (this.jobBeforeFirstUse === undefined) return
-    const prefixOfPlaces = this.session.savedState().own
-    divergeIfBookmarkUnused(this.jobBeforeFirstUse, prefixOfPlaces)
+    divergeIfBookmarkUnused(this.jobBeforeFirstUse, this.session.savedState().placePrefix)
     this.jobBeforeFirstUse = undefined
   }
 }

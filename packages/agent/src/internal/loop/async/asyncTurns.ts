@@ -175,7 +175,7 @@ export class AsyncTurns {
   }
 
   /** Ends the stops of a turn that is over. Those of an async turn work until it closes. */
-  endStopsUnlessAsync(stops: TurnStops): void {
+  closeTurnStopsUnlessAsync(stops: TurnStops): void {
     if (![...this.all].some(({ parts }) => parts.stops === stops)) stops.end()
   }
 

@@ -36,7 +36,7 @@ const findProblem = ({ session, watcher }: AgentRun, tool: Tool.Any): string | u
   return missingLog ?? (continuesStoredWork(session) ? undefined : findLooseIdentity(tool))
 }
 
-export const checkOnceTools = (run: AgentRun): Effect.Effect<void, PlanError.PlanError> => {
+export const checkToolsUnderContractOnce = (run: AgentRun): Effect.Effect<void, PlanError.PlanError> => {
   const onceTools = listOnceTools(withLoadedTools([...run.tools.byName.values()]))
   const [why] = onceTools.flatMap((tool) => findProblem(run, tool) ?? [])
   return why === undefined ? Effect.void : Effect.fail(badSettingError("tools", why))

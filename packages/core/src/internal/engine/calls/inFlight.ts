@@ -1,5 +1,5 @@
 /**
- * Lists the writes in flight (`LostRequest`), and keeps later writes from overtaking them.
+ * Lists the writes in flight (`WriteInFlight`), and keeps later writes from overtaking them.
  *
  * - **A stop never waits**, and neither does a read or a retry.
  * - **A later write of the session waits**, unless the two are known to be independent.
@@ -21,11 +21,11 @@ import { mcpInfoOf } from "../../tool/mcpInfo.ts"
 import { isOnce } from "../../tool/once.ts"
 import { isShellCommand } from "../../tool/processes.ts"
 import { underlyingToolOf } from "../../tool/roles.ts"
-import { findOrderingServer, mayWrite } from "../agents/state/turn.ts"
+import { findMcpServerToQueueFor, mayWrite } from "../agents/state/turn.ts"
 import {
   type CallPosition,
   InFlight,
-  type LostRequest,
+  type WriteInFlight,
   markRequestLanded,
   type WriteTarget
 } from "../state/inFlight.ts"
@@ -43,7 +43,7 @@ const listsOf = ({ context: { inFlight, watch } }: LiveRun): ReadonlyArray<InFli
   return [inFlight, inFlightByConversation.get(conversation)!]
 }
 
-export const listInFlight = (live: LiveRun): ReadonlyArray<LostRequest> =>
+export const listInFlight = (live: LiveRun): ReadonlyArray<WriteInFlight> =>
   listsOf(live).flatMap((list) => list.list(nowOf(live)))
 
 /** A composite tool or a step sends no request itself, and its calls are checked one by one. */
@@ -80,7 +80,7 @@ export const markInFlight = (
   spec: CallSpec,
   key: string,
   landsAt = nowOf(live) + landsWithinMillisOf(spec.contract, live.context.services)
-): LostRequest | undefined => {
+): WriteInFlight | undefined => {
   if (!isOwnWrite(spec)) return undefined
   const request = { ...targetOf(live, spec), key, landsAt, landed: Deferred.makeUnsafe<void>() }
   // a shell command has ended with its processes
@@ -108,7 +108,7 @@ export const restoreInFlight = (live: LiveRun): void => {
     const landsAt = storedLandingTime(history.endedAt, millis, now)
     if (landsAt === undefined) continue
     for (const key of listLostKeys(call))
-      if (!live.context.inFlight.hasJudged(key)) markInFlight(live, spec, key, Math.min(landsAt, now + millis))
+      if (!live.context.inFlight.isOrWasListed(key)) markInFlight(live, spec, key, Math.min(landsAt, now + millis))
   }
 }
 
@@ -116,10 +116,10 @@ export const restoreInFlight = (live: LiveRun): void => {
  * The lost writes of a conversation that has moved here. Their runs are not replayed, and the log has neither their
  * `landsWithin` nor their server. So we assume those of the later write if the tool is the same, and the worst otherwise.
  */
-const listLostElsewhere = (live: LiveRun, spec: CallSpec, later: WriteTarget): ReadonlyArray<LostRequest> => {
+const listLostElsewhere = (live: LiveRun, spec: CallSpec, later: WriteTarget): ReadonlyArray<WriteInFlight> => {
   if (live.context.watch?.rootWatcher.settings.hasGuessedWrites === true) return []
   const lists = listsOf(live)
-  const asRequest = ({ contract, isKnownToWrite, lost, params, tool }: Write): LostRequest | ReadonlyArray<never> => {
+  const asRequest = ({ contract, isKnownToWrite, lost, params, tool }: Write): WriteInFlight | ReadonlyArray<never> => {
     const { at, key } = lost!
     // the log does not mark a shell command, but such commands share their contract
     const isCommand = isShellCommand(spec.contract) && Equal.equals(contract, Contract.toData(spec.contract))
@@ -128,7 +128,7 @@ const listLostElsewhere = (live: LiveRun, spec: CallSpec, later: WriteTarget): R
     const millis = landsWithinMillisOf(tool === later.tool ? spec.contract : undefined, live.context.services)
     // a timer may elapse a millisecond early, and the write must not wait again
     const landsAt = storedLandingTime(at, millis, nowOf(live) + 1)
-    if (landsAt === undefined || lists.some((list) => list.hasJudged(key))) return []
+    if (landsAt === undefined || lists.some((list) => list.isOrWasListed(key))) return []
     const resource = contract.resource === "custom" ? undefined : contract.resource
     const target = { tool, repeatableParams: params, resource, server: later.server, isDeclared: isKnownToWrite }
     return { ...target, path: [], key, landsAt, landed: Deferred.makeUnsafe() }
@@ -139,16 +139,16 @@ const listLostElsewhere = (live: LiveRun, spec: CallSpec, later: WriteTarget): R
 // ---- later writes
 
 /** Whether the two calls run side by side in one plan, which promises no order between them. */
-const areParallel = (live: LiveRun | undefined, path: ReadonlyArray<CallPosition>, other: LostRequest): boolean => {
+const areParallel = (live: LiveRun | undefined, path: ReadonlyArray<CallPosition>, other: WriteInFlight): boolean => {
   if (live === undefined) return false
   const [runId, index] = path.at(-1)!
   const sibling = other.path.find(([otherRunId]) => otherRunId === runId)
   if (sibling === undefined) return areParallel(live.caller?.live, path.slice(0, -1), other)
-  const isOrderedByAgent = findOrderingServer(live.context.turn, live.run.calls.at(index).spec) !== undefined
+  const isOrderedByAgent = findMcpServerToQueueFor(live.context.turn, live.run.calls.at(index).spec) !== undefined
   return sibling[1] !== index && live.run.opening.concurrency > 1 && !isOrderedByAgent
 }
 
-const mustFollow = (live: LiveRun, write: WriteTarget, earlier: LostRequest): boolean => {
+const mustFollow = (live: LiveRun, write: WriteTarget, earlier: WriteInFlight): boolean => {
   const isSameTool = write.tool === earlier.tool
   if (isSameTool && write.repeatableParams !== undefined && write.repeatableParams === earlier.repeatableParams)
     return false
@@ -162,7 +162,7 @@ const isInCleanupAfterStop = (live: LiveRun): boolean =>
   cleansUpAfterStop(live) || (live.caller !== undefined && isInCleanupAfterStop(live.caller.live))
 
 /** The writes in flight that this call must not overtake. */
-export const listWritesAhead = (live: LiveRun, spec: CallSpec): ReadonlyArray<LostRequest> => {
+export const listWritesAhead = (live: LiveRun, spec: CallSpec): ReadonlyArray<WriteInFlight> => {
   const { inFlight, watch } = live.context
   if ((inFlight.isEmpty && watch === undefined) || !isOwnWrite(spec)) return []
   // such a call only starts other work
@@ -175,10 +175,10 @@ export const listWritesAhead = (live: LiveRun, spec: CallSpec): ReadonlyArray<Lo
   return [...requests, ...listLostElsewhere(live, spec, write)].filter((request) => mustFollow(live, write, request))
 }
 
-export const findLastToLand = (requests: ReadonlyArray<LostRequest>): LostRequest =>
+export const findLastToLand = (requests: ReadonlyArray<WriteInFlight>): WriteInFlight =>
   requests.reduce((last, request) => (request.landsAt > last.landsAt ? request : last))
 
-export const awaitLanding = (live: LiveRun, requests: ReadonlyArray<LostRequest>): Effect.Effect<void> =>
+export const awaitLanding = (live: LiveRun, requests: ReadonlyArray<WriteInFlight>): Effect.Effect<void> =>
   Effect.forEach(
     requests,
     (request) => {

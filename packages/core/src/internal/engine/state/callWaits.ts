@@ -12,7 +12,7 @@ interface Wait {
   /** The ids of the questions that it waits for. */
   readonly openQuestions: Set<string>
   /** Replies and events of child runs, which must wait until the call has its permits again. */
-  heldDeliveries: Array<() => void>
+  backlog: Array<() => void>
 }
 
 /** Each `call` is the index of a call in its plan. */
@@ -25,12 +25,12 @@ export class CallWaits {
   }
 
   findOrAdd(call: number): Wait {
-    return this.find(call) ?? this.set(call, { state: "no", openQuestions: new Set(), heldDeliveries: [] })
+    return this.find(call) ?? this.set(call, { state: "no", openQuestions: new Set(), backlog: [] })
   }
 
   /** Notes after a restart that the call still waits for this approval. */
   restore(call: number, approvalId: string): void {
-    this.set(call, { state: "waiting", openQuestions: new Set([approvalId]), heldDeliveries: [] })
+    this.set(call, { state: "waiting", openQuestions: new Set([approvalId]), backlog: [] })
   }
 
   /** Whether the call waits for people, or for its permits after that. */
@@ -38,18 +38,18 @@ export class CallWaits {
     return (this.find(call)?.state ?? "no") !== "no"
   }
 
-  /** Holds `deliver` back until {@link deliverHeld}. */
+  /** Holds `deliver` back until {@link deliverBacklog}. */
   hold(call: number, deliver: () => void): void {
-    this.findOrAdd(call).heldDeliveries.push(deliver)
+    this.findOrAdd(call).backlog.push(deliver)
   }
 
   /** Delivers everything that was held for a call, once it has its permits or must stop. */
-  deliverHeld(call: number): void {
+  deliverBacklog(call: number): void {
     const wait = this.find(call)
     if (wait === undefined) return
-    const { heldDeliveries } = wait
-    wait.heldDeliveries = []
-    for (const deliver of heldDeliveries) deliver()
+    const { backlog } = wait
+    wait.backlog = []
+    for (const deliver of backlog) deliver()
   }
 
   /** Forgets the wait of a call, and drops what was held for it. */

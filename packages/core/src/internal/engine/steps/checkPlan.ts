@@ -101,7 +101,7 @@ const checkOwnPermits = (
     faults.add("/limits", "BadSetting", message)
     return undefined
   }
-  const calls = compiled?.representativeCalls ?? []
+  const calls = compiled?.oneCallOfEachKind ?? []
   const tools = calls.map(({ tool }) => tool)
   const nestedTools = listNestedTools([...new Set(tools)])
   const resources = [
@@ -127,7 +127,7 @@ export const checkNewRequest = (request: RunRequest, compiled: CompiledPlan, fau
   faults.checkOptionNames("a fan-out", options, runOptionNames)
   // a safety option that was given to the session by mistake would silently protect nothing
   for (const { key, message } of placement?.sharedSafeguards ?? [])
-    if (Reflect.get(options, key) === undefined && compiled.representativeCalls.some(callsApplicationTool))
+    if (Reflect.get(options, key) === undefined && compiled.oneCallOfEachKind.some(callsApplicationTool))
       faults.add(`/${key}`, "BadSetting", message)
   return faults.all
 }
@@ -143,7 +143,7 @@ export const checkNewCalls = (
   context: RunContext,
   faults: Faults
 ): void => {
-  const calls = compiled.representativeCalls
+  const calls = compiled.oneCallOfEachKind
   if (calls.some(hasSuspectOption)) checkUnenforcedFields(compiled, opening, context, faults)
   if (!calls.some(isWrite)) return
   checkSharedKeys(compiled, faults)

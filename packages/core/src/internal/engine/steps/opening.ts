@@ -19,7 +19,7 @@ import { findCompositeCaller } from "../children/composite.ts"
 import { judgeLateWorkSupport } from "../inbox/lateWork.ts"
 import { type RunRequest, RunContext } from "../state/runContext.ts"
 import { chooseRenewedKeys } from "../children/renewedKeys.ts"
-import { findOrderingServer } from "../agents/state/turn.ts"
+import { findMcpServerToQueueFor } from "../agents/state/turn.ts"
 
 export const buildOpening = (
   identity: Identity,
@@ -58,7 +58,7 @@ export const buildOpening = (
 const approvalsOf = (compiled: CompiledPlan, context: RunContext): Opening["approvals"] => {
   const { approval } = context
   const approvals = new Map<number, string>()
-  if (approval === undefined && compiled.representativeCalls.every(({ tool }) => tool.approval === undefined))
+  if (approval === undefined && compiled.oneCallOfEachKind.every(({ tool }) => tool.approval === undefined))
     return approvals
   for (const spec of compiled.calls()) {
     const prompt = requiredApprovalPrompt(spec, context)
@@ -80,7 +80,7 @@ const startOrderOf = (
   approvals: Opening["approvals"]
 ): Pick<Opening, "lines" | "ruled" | "approveFirst"> => {
   const { approveFirst } = context
-  const callsWithRules = context.mayNeedVerdict
+  const callsWithRules = context.mayNeedAuthorization
     ? compiled.calls().filter((spec) => context.authorization.hasRuleFor(spec))
     : []
   const mayBeEditedByApprover = approvals.size + callsWithRules.length > 0
@@ -88,7 +88,7 @@ const startOrderOf = (
     compiled,
     (resource) => context.admission.hasLimitOn(resource),
     mayBeEditedByApprover,
-    context.turn && ((spec) => findOrderingServer(context.turn, spec))
+    context.turn && ((spec) => findMcpServerToQueueFor(context.turn, spec))
   )
   const storesCallsWithRules = (approveFirst || resourceQueues !== undefined) && callsWithRules.length > 0
   return {

@@ -77,7 +77,7 @@ export const askUntilLanded = Effect.fnUntraced(function* (
   const until = nowOf(live) + Math.max(0, remainingMillis())
   yield* whileDelayed(live, spec, { before: "probe", key, tool: spec.tool.name, until }, wait)
   if (remainingMillis() > 0) return { answer: "unknown" }
-  const secondProbes = (attempt.ensureRepeats().secondProbes ??= { askedAt: 0, ruledOutKeys: [] })
+  const secondProbes = (attempt.ensureRepeatProtection().secondProbes ??= { askedAt: 0, ruledOutKeys: [] })
   secondProbes.askedAt = live.engine.activeMillis()
   markLanded(live, key)
   const second = yield* ask
@@ -93,5 +93,5 @@ export const endOfProbeDrain = (live: LiveRun, attempt: Attempt): number => {
   const isWaiting = attempt.phase !== "starting" && live.landingWaits?.isWaiting(attempt.spec.index) === true
   if (isWaiting && isAnswerWanted(live, attempt))
     return live.engine.activeMillis() + Math.max(live.drainMillis, pollMillisOf(live))
-  return (attempt.repeats?.secondProbes?.askedAt ?? -Infinity) + live.drainMillis
+  return (attempt.repeatProtection?.secondProbes?.askedAt ?? -Infinity) + live.drainMillis
 }

@@ -42,10 +42,10 @@ export class SwappedParts {
   onRunOpened({ run: { compiled, opening } }: LiveRun): void {
     if (this.watchedPrefixes.size === 0) return
     const prefix = [...this.watchedPrefixes].find((prefix) => opening.place.startsWith(prefix))
-    if (prefix === undefined || compiled.representativeCalls.every(({ contract }) => contract.effect === "none")) return
+    if (prefix === undefined || compiled.oneCallOfEachKind.every(({ contract }) => contract.effect === "none")) return
     this.watchedPrefixes.delete(prefix)
     // an inline Effect has no parameters, so all of them look alike
-    const hasInlineEffect = compiled.representativeCalls.some(({ node }) => node.inline)
+    const hasInlineEffect = compiled.oneCallOfEachKind.some(({ node }) => node.inline)
     if (hasInlineEffect || this.history.recordsOf(opening.place) !== undefined) return
     for (const places of this.unreadParts.splice(0)) this.addFirstWrite(places)
     if (this.firstWrites.has(textOfPlan(encodeCompiledPlan(compiled).json)))

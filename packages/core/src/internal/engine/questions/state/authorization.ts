@@ -19,7 +19,7 @@ export class Authorization {
   readonly rules: ReadonlyArray<Rule>
   readonly principal: Principal | undefined
   /** `false` if no call of the run can need a verdict. */
-  readonly mayNeedVerdict: boolean
+  readonly mayNeedAuthorization: boolean
   private readonly services: Context.Context<never>
 
   constructor(
@@ -31,7 +31,7 @@ export class Authorization {
     this.rules = rules
     this.principal = principal
     this.services = services
-    this.mayNeedVerdict =
+    this.mayNeedAuthorization =
       this.judgesApprovedCalls || calls.some(({ tool }) => ruleOfApproval(tool.approval) !== undefined)
   }
 

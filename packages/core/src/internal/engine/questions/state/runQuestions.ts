@@ -43,17 +43,17 @@ export class RunQuestions {
   }
 
   /** Whether somebody will answer in this process, so that the run should wait and not suspend. */
-  get expectAnswer(): boolean {
+  get waitsForAnswers(): boolean {
     return this.whenOnlyQuestionsRemain === "wait" || this.callbackRunner?.isAnybodyAsked === true
   }
 
   /** Whether somebody waits for questions on the run's handle. */
   get haveReader(): boolean {
-    return this.readers > 0 && this.expectAnswer
+    return this.readers > 0 && this.waitsForAnswers
   }
 
   /** Ends the board, unless the run shares it with its session or its caller. */
-  endOwnBoard(): void {
+  endUnlessShared(): void {
     this.isOwnBoardEnded = this.ownsBoard
     if (this.ownsBoard) this.boardIfMade?.end()
   }

@@ -46,9 +46,11 @@ export const judgeNeedByRetriedFinals = Effect.fnUntraced(function* (
   history: History,
   booking: UnsettledWrite
 ): Effect.fn.Return<Need, LogError> {
-  const checkout: Checkout = { session, history, booking, paymentRun: booking.keptForFinalRun! }
+  // We are asked only about a booking that was not undone because its payment was in doubt. It names that payment's run.
+  const paymentRun = booking.keptForFinalRun!
+  const checkout: Checkout = { session, history, booking, paymentRun }
   // The payment may consist of several calls under `Contract.once`. The claims of each are in a mailbox of the log.
-  const mailboxes = listIdentityMailboxes(listCallsInRun(history, checkout.paymentRun))
+  const mailboxes = listIdentityMailboxes(listCallsInRun(history, paymentRun))
   const needs = yield* Effect.forEach(mailboxes, (mailbox) => judgeRetries(log, checkout, mailbox))
   if (needs.includes("needed")) return "needed"
   return needs.includes("undecided") ? "undecided" : "unneeded"
@@ -60,7 +62,8 @@ const judgeRetries = Effect.fnUntraced(function* (
   mailbox: string
 ): Effect.fn.Return<Need, LogError> {
   const { entries } = yield* readClaimRecords(log, mailbox)
-  // With `end: undefined`, `judgeClaims` reads what has become of each payment from the session that made it.
+  // A claim's `end` stands in for the outcome of a call whose session was deleted. We skip such claims below, so we give
+  // none an `end`, and `judgeClaims` reads each outcome from the session that made the payment.
   const tries = entries.flatMap((entry, number) => ("claim" in entry ? [{ ...entry, number, end: undefined }] : []))
   let need: Need = "unneeded"
   for (const retry of listRetries(checkout, tries)) {
@@ -97,8 +100,8 @@ const isInSessionOf = ({ history, session }: Checkout, claim: Claim): boolean =>
   claim.session === session && claim.salt === history.salt
 
 const wasSessionDeleted = (history: History, claim: Claim): boolean => {
-  const hasRunOfClaim = history.parts.has(claim.place)
-  return history.salt !== claim.salt || !hasRunOfClaim
+  const eventsByPlaceOfRun = history.parts
+  return history.salt !== claim.salt || !eventsByPlaceOfRun.has(claim.place)
 }
 
 /** Whether the request behind a retry has made a booking of its own. `history` is that of the retry's session. */
@@ -111,8 +114,9 @@ const hasBookedAgain = ({ booking, paymentRun }: Checkout, history: History, ret
     return earlierCallsInScope.some((call) => listKeysOfWrites(call).length > 0)
   }
   // Without a scope, only a later write of the booking's tool counts.
-  const writesOfOurScope = paymentRun.run.opening.final!.changes
-  const ourKeys = new Set(writesOfOurScope.map(({ key }) => key))
+  // The opening of a final run lists the writes that its scope had made before it, such as our booking.
+  const writesBeforePayment = paymentRun.run.opening.final!.changes
+  const ourKeys = new Set(writesBeforePayment.map(({ key }) => key))
   const isNewBooking = (other: StoredCall): boolean =>
     other.call.spec.tool.name === booking.call.spec.tool.name &&
     startTimeOfRun(other) >= startTimeOfRun(booking) &&
@@ -120,7 +124,10 @@ const hasBookedAgain = ({ booking, paymentRun }: Checkout, history: History, ret
   return listCalls(history).some(isNewBooking)
 }
 
-const startTimeOfRun = ({ storedRun }: StoredCall): number => storedRun.parts[0]!.time
+const startTimeOfRun = ({ storedRun }: StoredCall): number => {
+  const eventsByTick = storedRun.parts
+  return eventsByTick[0]!.time
+}
 
 /** The idempotency keys of the call's writes that have happened. */
 const listKeysOfWrites = (call: StoredCall): ReadonlyArray<string> =>

@@ -196,8 +196,6 @@ export const resourceQueuesOf = (
   mayChangeResource: boolean,
   orderingServer?: (spec: CallSpec) => string | undefined
 ): Opening["lines"] => {
-  if (orderingServer === undefined && compiled.oneCallOfEachKind.every(({ terms }) => terms.resource === undefined))
-    return undefined
   const queues = new Map<string, { resource: string; readers: Array<number>; writers: Array<number> }>()
   for (const spec of compiled.calls()) {
     const { contract, index, terms } = spec

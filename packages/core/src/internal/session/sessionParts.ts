@@ -23,9 +23,12 @@ import type { Bookmark } from "./types.ts"
 interface SessionOfParts {
   readonly id: string
   readonly engine: Engine
-  /** The session's counters and budget, which a stored part saves and restores. */
+  /** Gives access to the session's counters and budget. A part stores them with its result, and a replay restores them. */
   readonly savedState: () => SessionStateForParts
-  /** Counts a part that begins, and returns where the log stores its result. */
+  /**
+   * Counts a part that begins, and returns the job and the place under which its result is stored. The log calls that
+   * result an *input*, like every value that a replay reads and does not compute again.
+   */
   readonly beginPart: () => InputPlace
   readonly hasRunningFanout: () => boolean
 }
@@ -41,7 +44,7 @@ export class SessionParts {
   private readonly session: SessionOfParts
   /** Identifies the job or part that may use the session now, by the object that numbers its runs. Absent outside a job. */
   private placesOfAllowedCode: Places | undefined
-  /** The job that has opened the session, until its first use. Only that use can take a bookmark. */
+  /** The job that has opened the session, until its first use. Only that use can skip to a bookmark. */
   private jobBeforeFirstUse: Job | undefined
   /** The place of the part that ended last. */
   private lastPartPlace: string | undefined
@@ -91,6 +94,10 @@ export class SessionParts {
     })
   }
 
+  /**
+   * Skips to the bookmark that an earlier replay in this process has left, if there is one. The result has the state of
+   * type `A` that the job's code had there, and a function to move the bookmark on. `key` identifies that type.
+   */
   bookmark<A>(key: symbol): Effect.Effect<Bookmark<A>> {
     return Effect.withFiber((fiber) => {
       const job = this.jobBeforeFirstUse
@@ -111,7 +118,10 @@ export class SessionParts {
     this.markUsed()
   }
 
-  /** After any other use, the session can no longer take a bookmark. */
+  /**
+   * After any other use, the session can no longer skip to a bookmark. If it has one, the ticks before it were not even
+   * read, so this replay must end, and the job replays in full.
+   */
   markUsed(): void {
     if (this.jobBeforeFirstUse === undefined) return
     divergeIfBookmarkUnused(this.jobBeforeFirstUse, this.session.savedState().placePrefix)

@@ -1,10 +1,13 @@
 /**
  * The object that a handler finds in `Attempt.Current`. It only forwards to the engine's own object
- * (`steps/handlerApi.ts`). `tool/running.ts` documents each member.
+ * (`steps/handlerApi.ts`).
  *
  * Why forward? An application may have installed two versions of this package, so a handler of ours may run a fan-out
  * of the other version. That version would misread our private state. So the state lies under `callerKey`, a symbol
  * that differs between versions. `data/layout.ts` has the details.
+ *
+ * Tools of other versions use these members, so none may be renamed. `Attempt.ts` and `tool/running.ts` document them
+ * in full. A *guard* is code in front of a tool, such as a rate limit or a lock.
  */
 import type { Attempt as PublicAttempt } from "../../../Attempt.ts"
 import type { Running } from "../../tool/running.ts"
@@ -35,7 +38,7 @@ export class AttemptView<Caller extends Running & { readonly callingAttempt: Sta
   get live(): object {
     return throwsOnAccess
   }
-  /** Read this through {@link stablePartOf}. */
+  /** The stable part of the engine's attempt. Read it through {@link stablePartOf}. */
   get own(): StableAttempt {
     return this[callerKey].callingAttempt
   }
@@ -70,6 +73,7 @@ export class AttemptView<Caller extends Running & { readonly callingAttempt: Sta
   get services(): Running["services"] {
     return this[callerKey].services
   }
+  /** A function that says whether no guard holds the attempt back now. */
   get reached(): Running["reached"] {
     return this[callerKey].reached
   }
@@ -82,6 +86,7 @@ export class AttemptView<Caller extends Running & { readonly callingAttempt: Sta
   get onStop(): Running["onStop"] {
     return this[callerKey].onStop
   }
+  /** Registers how to kill the handler's worker or process, shortly before the drain after a stop runs out. */
   get onBound(): Running["onBound"] {
     return this[callerKey].onBound
   }
@@ -91,12 +96,17 @@ export class AttemptView<Caller extends Running & { readonly callingAttempt: Sta
   get progress(): Running["progress"] {
     return this[callerKey].progress
   }
+  /** How many guards are holding the attempt back. */
   get guards(): number {
     return this[callerKey].guards
   }
   set guards(count: number) {
     this[callerKey].guards = count
   }
+  /**
+   * Set by a guard that has let the attempt through, and may have given it a lock. A later guard then lets the attempt
+   * keep its permits while it waits, because the attempts that wait for that lock could otherwise take them all.
+   */
   get mayHoldGuard(): boolean {
     return this[callerKey].mayHoldGuard === true
   }
@@ -104,18 +114,22 @@ export class AttemptView<Caller extends Running & { readonly callingAttempt: Sta
     this[callerKey].mayHoldGuard = mayHold
   }
 
+  /** Records that the attempt has passed all guards, and the tool's own code begins. */
   reach(): void {
     this[callerKey].reach()
   }
+  /** Returns an error if the service may have forgotten the idempotency key of an earlier attempt, else `undefined`. */
   refuseOldKey(): ReturnType<Running["refuseOldKey"]> {
     return this[callerKey].refuseOldKey()
   }
   isFenceOpen(): boolean {
     return this[callerKey].isFenceOpen()
   }
+  /** Returns the functions with which a guard makes the attempt wait, and continue. Absent after `reach`. */
   parking(keepsPermits: boolean): ReturnType<Running["parking"]> {
     return this[callerKey].parking(keepsPermits)
   }
+  /** Returns the services of the run after `change`, with those of the attempt added on top. */
   servicesOver(...[change]: Parameters<Running["servicesOver"]>): ReturnType<Running["servicesOver"]> {
     return this[callerKey].servicesOver(change)
   }

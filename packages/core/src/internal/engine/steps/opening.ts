@@ -30,13 +30,15 @@ export const buildOpening = (
   const { caller, engine } = request
   // `keys` and `questionIds` are the prefixes of the run's idempotency keys and of the ids of its questions
   const { id, keys, place, questionIds } = identity
-  const { epoch, isLimited: needsSessionPermits, limits, ownAccount, outermostPlace } = context
+  const { epoch, isLimited, limits, ownAccount, outermostPlace } = context
   const { budget, concurrency, drain, timeout, undo } = limits
   // a retry of the caller needs new keys for the writes that were undone
   const renewedIdempotencyKeys = caller && chooseRenewedKeys(caller, identity, compiled)
   const approvals = approvalsOf(compiled, context)
   const names = { id, place, keys, questionIds, top: outermostPlace, epoch }
-  const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared: needsSessionPermits }
+  // `rules` is the version of the engine's behaviour, under which the run will replay. `isShared` is the stored name of
+  // `isLimited`: a budget, a limit on retries or a permit can hold back one of the calls.
+  const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared: isLimited }
   const startOrder = startOrderOf(compiled, context, approvals)
   const surroundings = surroundingsOf(compiled, context, request)
   const withoutBudget = {
@@ -83,13 +85,9 @@ const startOrderOf = (
   const callsWithRules = context.mayNeedAuthorization
     ? compiled.calls().filter((spec) => context.authorization.hasRuleFor(spec))
     : []
-  const mayBeEditedByApprover = approvals.size + callsWithRules.length > 0
-  const resourceQueues = resourceQueuesOf(
-    compiled,
-    (resource) => context.admission.hasLimitOn(resource),
-    mayBeEditedByApprover,
-    context.turn && ((spec) => findMcpServerToQueueFor(context.turn, spec))
-  )
+  // an approver may edit the parameters of a call, which can move it to another resource
+  const mayChangeResource = approvals.size + callsWithRules.length > 0
+  const resourceQueues = findResourceQueues(compiled, context, mayChangeResource)
   const storesCallsWithRules = (approveFirst || resourceQueues !== undefined) && callsWithRules.length > 0
   return {
     ...(resourceQueues && { lines: resourceQueues }),
@@ -98,6 +96,23 @@ const startOrderOf = (
     }),
     ...(approveFirst && { approveFirst })
   }
+}
+
+/** Calls that name one resource form a queue. So do a model's writes to one MCP server, which may lose parallel edits. */
+const findResourceQueues = (
+  compiled: CompiledPlan,
+  context: RunContext,
+  mayChangeResource: boolean
+): Opening["lines"] => {
+  const { turn } = context
+  const isTurnOfModel = turn !== undefined
+  if (!isTurnOfModel && compiled.oneCallOfEachKind.every(({ terms }) => terms.resource === undefined)) return undefined
+  return resourceQueuesOf(
+    compiled,
+    (resource) => context.admission.hasLimitOn(resource),
+    mayChangeResource,
+    turn && ((spec) => findMcpServerToQueueFor(turn, spec))
+  )
 }
 
 /** The fields that tell what encloses the run: a session, a step or an atomic scope. */

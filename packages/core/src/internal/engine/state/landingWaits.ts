@@ -22,7 +22,8 @@ export class LandingWaits {
   /** The waits of each call: before its start, and before its probe is asked again. */
   private readonly byCall = new Map<number, Array<Wait>>()
   /**
-   * Set only in an outermost run: the time that undos in it or in its child runs spend waiting, planned waits included.
+   * Set only in an outermost run: the time that undos in it or in its child runs spend waiting. A wait counts in
+   * full as soon as it begins.
    */
   undoMillis = 0
   /** When the last of those waits ends. */

@@ -104,6 +104,7 @@ const checkOwnPermits = (
   const calls = compiled?.oneCallOfEachKind ?? []
   const tools = calls.map(({ tool }) => tool)
   const nestedTools = listNestedTools([...new Set(tools)])
+  // `terms` holds the settings that apply to one call; for a nested tool, we know only its contract
   const resources = [
     ...calls.map(({ terms }) => terms.resource),
     ...nestedTools.map(({ contract }) => contract.resource)
@@ -146,6 +147,7 @@ export const checkNewCalls = (
   const calls = compiled.oneCallOfEachKind
   if (calls.some(hasSuspectOption)) checkUnenforcedFields(compiled, opening, context, faults)
   if (!calls.some(isWrite)) return
+  // two different writes must not have one `idempotencyKey`
   checkSharedKeys(compiled, faults)
   // Refuse the whole plan if a call under `Contract.once` has no log in which to claim its identity. If a model made
   // the calls, only that call is refused later, so that the model still gets the other results.

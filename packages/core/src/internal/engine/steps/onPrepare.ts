@@ -100,7 +100,7 @@ export const makeLiveRun = (
     },
     run
   )
-  // `run.trace` gets each change of the run; a stored run must not journal again what it replays
+  // as `run.trace`, the recorder journals each change of the run; a stored run must not journal again what it replays
   if (isNew && recorder.hasReader) run.trace = recorder
   const live: LiveRun = new LiveRun(request, run, context, recorder, telemetry)
   return live
@@ -133,7 +133,7 @@ export const reserveBudget = (
 ): PlanError["faults"] => {
   if (admission === undefined) return []
   if (!isNew) {
-    // recovery reserves what a stored run still needs
+    // reserve nothing now: recovery finds out from the log what a stored run still needs, and reserves that
     admission.close()
     return []
   }

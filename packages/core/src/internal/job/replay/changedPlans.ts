@@ -144,7 +144,9 @@ export class ChangedPlans implements ChangedPlansHost {
   }
 
   private hasWrittenAfterRun(place: string): boolean {
-    const lastTickOfRun = this.ticks.findLastIndex(({ parts }) => parts.some(({ run }) => run === place))
+    const lastTickOfRun = this.ticks.findLastIndex(({ parts: eventsByRun }) =>
+      eventsByRun.some(({ run }) => run === place)
+    )
     return this.ticks.slice(lastTickOfRun + 1).some(hasCommittedWrite)
   }
 }

@@ -22,7 +22,7 @@ import { History, listCallChain, type StoredCall, storedCallAt, type StoredRun }
 
 /** A call that has failed, or the first call that a missed deadline or an `Effect.timeout` has stopped. */
 export interface Failure extends StoredCall {
-  /** Present if the failure is temporary: the same call may succeed `"later"`, or once a person has mended something. */
+  /** Present if the failure is temporary: the same call may succeed `"later"`, or `"onceMended"` by a person. */
   readonly mayPass: Over["mayPass"]
   /** The event that ended the call's last attempt. Absent for a deadline and a timeout. */
   readonly end: Over | undefined
@@ -37,8 +37,8 @@ export class Failures {
   readonly ticks: ReadonlyArray<Tick>
   readonly history: History
   /**
-   * The earliest tick at which a retry may begin: the one after the last retry. A retry's own tick stores again the
-   * results that it has set aside, and may hold their only copy.
+   * The earliest tick at which a retry may begin: the one after the last retry. A retry sets ticks aside, and
+   * copies the successes among them into its own tick. So no later retry may set that tick aside.
    */
   readonly firstSeq: number
   /** By the place of a run: the first tick which says that the code that awaits the run has received something of it. */
@@ -53,7 +53,7 @@ export class Failures {
     const runs = places.map((place) => this.history.at(place))
     this.runsByCaller = Map.groupBy(runs, ({ caller }) => caller?.call)
     this.firstSeq = 1 + ticks.findLastIndex(({ retry }) => retry !== undefined)
-    // go backwards, so that the first tick wins
+    // Go backwards, so that the first tick wins. A key is a place, with a suffix unless it stands for the result.
     for (const tick of ticks.toReversed())
       for (const { after: deliveredKeys } of positionsIn(tick))
         for (const key of deliveredKeys) this.deliveredAt.set(placeOfKey(key), tick.seq)

@@ -11,7 +11,7 @@
  */
 import * as Decision from "../../decision/decision.ts"
 import { isStoredSleep } from "../../engine/job/state/places.ts"
-import { placeOfKey } from "../../engine/job/state/replayOrder.ts"
+import { placeOfKey } from "../../engine/job/state/deliveryKeys.ts"
 import type { RunEvents, ReplayPosition, Tick } from "../../log/encode.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { noParent, rootNode } from "../../plan/node.ts"

@@ -9,7 +9,7 @@
  *   once (`replayOrder.ts`). Events of a delivered run, such as an undo, may follow a delivery that the log lacks.
  */
 import { isStoredSleep } from "../../engine/job/state/places.ts"
-import { isSessionWaitEndKey, placeOfKey } from "../../engine/job/state/replayOrder.ts"
+import { isSessionWaitEndKey, placeOfKey } from "../../engine/job/state/deliveryKeys.ts"
 import type { KeptTick, RunEvents, Tick } from "../../log/encode.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { isAtOrInside } from "../../plan/node.ts"

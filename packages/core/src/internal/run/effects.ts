@@ -6,10 +6,12 @@
  *   replace the earlier ones.
  * - **Undone effects stay listed.** A later attempt may replace an undone effect. If we then learn that the new
  *   effect never happened, we list the undone one again.
+ * - **Committed stays committed.** A repetition that fails or ends in doubt does not weaken a committed effect.
  *
  * A **repetition** is the same effect, made again by a later attempt.
  */
-import { isAtOrInside } from "../plan/node.ts"
+import type { Acted } from "../decision/decision.ts"
+import { firstOrdinal, isAtOrInside } from "../plan/node.ts"
 import type { EffectFact, EffectState, Fate } from "./event.ts"
 
 /** An effect, with all that its call has learned about it. */
@@ -38,6 +40,47 @@ export const isUnexplained = (fate: Fate | undefined): boolean => fate === "unex
 
 /** May this effect have happened, and not have been undone? */
 export const mayBeInEffect = ({ state }: EffectFact): boolean => state !== "absent" && state !== "compensated"
+
+/** Keeps a committed effect committed when its repetition ends in doubt ("Committed stays committed"). */
+export const stateAfterRepetition = ({ before }: KnownEffect, state: KnownEffect["state"]): KnownEffect["state"] =>
+  before === "committed" && state === "unknown" ? before : state
+
+/**
+ * Sums up the effects of a call for the policies: `"no"` if none may remain, `"undoable"` if one can be undone, even
+ * beside one that cannot, and otherwise `"stuck"`. Nothing counts as undoable while the call may still act.
+ */
+export const summarizeEffects = (
+  effects: ReadonlyArray<EffectFact>,
+  canUndo: (effect: EffectFact) => boolean,
+  mayStillAct: boolean
+): Acted => {
+  let acted: Acted = "no"
+  for (const effect of effects) {
+    if (!mayBeInEffect(effect)) continue
+    if (!mayStillAct && effect.state !== "compensationFailed" && canUndo(effect)) return "undoable"
+    acted = "stuck"
+  }
+  return acted
+}
+
+/**
+ * Adds the one effect of a tool that may act as soon as it starts, and merges it with that of an earlier attempt. An
+ * earlier commit stays committed ("Committed stays committed").
+ */
+export const withEffectAtStart = (ownEffects: ReadonlyArray<KnownEffect>, effect: EffectFact): Array<KnownEffect> => {
+  const earlierEffect = ownEffects.find(({ ordinal }) => ordinal === firstOrdinal)
+  const before = earlierEffect?.state ?? "absent"
+  const state = before === "committed" || effect.state === "absent" ? before : effect.state
+  // an undo still needs the value of an attempt that answered after its timeout
+  const hasValue = effect.hasValue || earlierEffect?.hasValue === true
+  return [
+    { ...earlierEffect, ...effect, hasValue, before, state, isTold: false },
+    ...ownEffects.slice(earlierEffect === undefined ? 0 : 1)
+  ]
+}
+
+/** Marks an effect that its child run may still undo after reporting it, because a call was left behind. */
+export const asUndoneLate = <E extends EffectFact>(effect: E): E => ({ ...effect, isUndoneLate: true })
 
 /** We index the effects, because a handler may start 100,000 child runs, and one child run may have 100,000 effects. */
 export class AdoptedEffects {

@@ -8,7 +8,7 @@
  */
 import type { Holds } from "../decision/decision.ts"
 import type { Event } from "./event.ts"
-import type { Calls } from "./facts.ts"
+import type { Calls } from "./calls.ts"
 import { Windows } from "./windows.ts"
 
 export type ParkingEvent = Extract<Event, { readonly type: "parks" | "parksWithCost" | "unparks" }>

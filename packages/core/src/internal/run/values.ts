@@ -16,7 +16,8 @@ import { toComparable } from "../data/json/json.ts"
 import { requireSync } from "../plan/faults.ts"
 import { type CompiledPlan, type CompiledNode, functionPlaceholder, rootNode } from "../plan/node.ts"
 import type { QuorumResults } from "./agreements.ts"
-import type { CallFacts, Calls } from "./facts.ts"
+import type { CallFacts } from "./facts.ts"
+import type { Calls } from "./calls.ts"
 
 interface Run {
   readonly calls: Calls

@@ -1,0 +1,31 @@
+/** The two observers that the engine may attach to a `Run`: one for the journal, and one for the checks before a start. */
+import type { Amounts } from "../../Budget.ts"
+import type { StopReason } from "../../Format.ts"
+import type { CallNote, Discarded, EffectFact, Over } from "./event.ts"
+import type { CallFacts } from "./facts.ts"
+
+/** Observes the changes of a run, in order. `Recorder` implements this. */
+export interface Trace {
+  readonly queued: (node: number, attempt: number) => void
+  readonly started: (call: CallFacts, reserved: Amounts | undefined) => void
+  readonly attemptOver: (event: Over, call: CallFacts, attempt: number) => void
+  readonly abandoned: (reason: StopReason) => void
+  readonly discarded: (note: Discarded) => void
+  readonly decided: (node: number) => void
+  readonly stopRequested: (call: CallFacts, reason?: StopReason) => void
+  readonly effectChanged: (call: CallFacts, effect: EffectFact) => void
+  readonly settled: (call: CallFacts) => void
+  readonly noteApplied: (note: CallNote, call: CallFacts) => void
+}
+
+/**
+ * Follows the calls of a run, and picks those that need a start check. `engine/steps/screen.ts` implements this.
+ */
+export interface StartScreen {
+  /** Whether a call that is ready to start must be checked first. The log stores the answer for replays. */
+  readonly needsCheck: (call: CallFacts) => boolean
+  readonly onStarted: (call: CallFacts) => void
+  /** The call waits for a person, or for its retry. */
+  readonly onPaused: (call: CallFacts) => void
+  readonly onOver: (call: CallFacts) => void
+}

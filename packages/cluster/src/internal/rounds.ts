@@ -94,6 +94,7 @@ export const beginNextRound = Effect.fnUntraced(function* (
   if (isDeleted || statusIn(job.ticks) === "interrupted") return
   const change = Rounds.planRoundChange({ ...job, inboxRecords }, nextInput, yield* Clock.currentTimeMillis)
   yield* findRunnerRows(log)!.changeRound(change, run.token!)
+  Rounds.moveHeartbeatsToPastRound(log, job.id, change.pastRound)
 })
 
 /** `adopt` replaces the input of a later round only if it cannot be read. Otherwise the job would lose its state. */

@@ -204,7 +204,12 @@ describe.each(databases)("on an encrypted %s", (_, newLog) => {
         const [pastRound] = yield* awaitRounds(1)
         const [doubt] = yield* poll(listEntries, ({ length }) => length === 1)
         assert.deepInclude(doubt, { kind: "doubt", session: pastRound! })
-        yield* Inbox.close(yield* theLog, doubt!.id, "happened")
+        const log = yield* theLog
+        yield* Deferred.succeed(answer, undefined)
+        // the past round learns that the call can no longer act
+        const isRelease = ({ question }: { readonly question: string }) => question.startsWith("released ")
+        yield* poll(log.mail(`${pastRound!}#toolscope-inbox`), (records) => records.some(isRelease))
+        yield* Inbox.close(log, doubt!.id, "happened")
         yield* poll(listEntries, ({ length }) => length === 0)
       }).pipe(Effect.ensuring(Deferred.succeed(answer, undefined)), onRunner(live))
     })

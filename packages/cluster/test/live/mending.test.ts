@@ -82,7 +82,7 @@ describe.concurrent("a bug", () => {
   })
 
   it.live("shows no secret that it quotes", () => {
-    const { findLines, run } = serve(asStep(Effect.sync(() => String(new Headers({ key: "sk-secret\nline" })))))
+    const { findLines, run } = serve(asStep(Effect.sync(() => new Headers({ key: "sk-secret\nline" }).get("key")!)))
     return Effect.gen(function* () {
       const texts = [yield* messageOfRun("letter"), yield* whyOf("letter"), ...findLines("has died")]
       assert.lengthOf(texts, 3)

@@ -33,9 +33,11 @@ export class Again<out I> {
 export class EndedRound {
   /** As text. */
   readonly nextInput: string
+  readonly onMoved: (pastRound: string) => void
 
-  constructor(nextInput: string) {
+  constructor(nextInput: string, onMoved: EndedRound["onMoved"]) {
     this.nextInput = nextInput
+    this.onMoved = onMoved
   }
 }
 
@@ -67,7 +69,7 @@ export const runRound = <I, A, E>(
   const endOrContinue = (nextInput: string): Effect.Effect<A | EndedRound, E> => {
     // the log of a sweep is in memory, and keeps all rounds in one history
     if (findRunnerRows(runner.log) === undefined) return runWithText(nextInput)
-    return Effect.as(Rounds.endRound, new EndedRound(nextInput))
+    return Effect.map(Rounds.endRound, (onMoved) => new EndedRound(nextInput, onMoved))
   }
   const run = (input: I): Effect.Effect<A | EndedRound, E> =>
     Effect.flatMap(program.code(input, job.id), (value) =>
@@ -84,7 +86,7 @@ export const runRound = <I, A, E>(
 /** Call this once the run has returned. If a stop has ended the job meanwhile, nothing moves, and the next run says so. */
 export const beginNextRound = Effect.fnUntraced(function* (
   run: JobRun,
-  { nextInput }: EndedRound
+  { nextInput, onMoved }: EndedRound
 ): Effect.fn.Return<void, LogError, Runner> {
   const { log } = yield* Runner
   const [job, inboxRecords] = yield* Effect.zip(readJob(log, run.session), log.mail(inboxMailboxOf(run.session)), {
@@ -94,7 +96,7 @@ export const beginNextRound = Effect.fnUntraced(function* (
   if (isDeleted || statusIn(job.ticks) === "interrupted") return
   const change = Rounds.planRoundChange({ ...job, inboxRecords }, nextInput, yield* Clock.currentTimeMillis)
   yield* findRunnerRows(log)!.changeRound(change, run.token!)
-  Rounds.moveHeartbeatsToPastRound(log, job.id, change.pastRound)
+  onMoved(change.pastRound)
 })
 
 /** `adopt` replaces the input of a later round only if it cannot be read. Otherwise the job would lose its state. */

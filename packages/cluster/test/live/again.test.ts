@@ -181,7 +181,7 @@ describe.each(databases)("on an encrypted %s", (_, newLog) => {
     }).pipe(onRunner(live))
   })
 
-  it.live("moves the doubt of a call that it has left behind, where a person closes it", () =>
+  it.live("moves the doubt of a call that it has left behind, which its late answer then closes", () =>
     Effect.gen(function* () {
       const [hasBegun, answer] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
       const Pay = Tool.make("pay", {
@@ -209,7 +209,6 @@ describe.each(databases)("on an encrypted %s", (_, newLog) => {
         // the past round learns that the call can no longer act
         const isRelease = ({ question }: { readonly question: string }) => question.startsWith("released ")
         yield* poll(log.mail(`${pastRound!}#toolscope-inbox`), (records) => records.some(isRelease))
-        yield* Inbox.close(log, doubt!.id, "happened")
         yield* poll(listEntries, ({ length }) => length === 0)
       }).pipe(Effect.ensuring(Deferred.succeed(answer, undefined)), onRunner(live))
     })

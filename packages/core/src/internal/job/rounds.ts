@@ -27,13 +27,13 @@ export const currentRound: Effect.Effect<Tick["round"]> = Effect.map(
 
 /**
  * Call this as the last act of the job's code. Its exit then halts the job, and stores no status. A stop that has begun
- * goes first.
+ * goes first. Returns the function to call with the id of the past round, once the history has moved there.
  */
-export const endRound: Effect.Effect<void> = Effect.withFiber((fiber) => {
+export const endRound: Effect.Effect<(pastRound: string) => void> = Effect.withFiber((fiber) => {
   const job = findReplayableJob(fiber)!
   if (job.lifecycle.hasStopBegun) return Effect.interrupt
   job.isRoundOver = true
-  return Effect.void
+  return Effect.succeed((pastRound: string) => job.lateWork.followToPastRound(pastRound))
 })
 
 /** What one transaction must change in order to begin the next round. */

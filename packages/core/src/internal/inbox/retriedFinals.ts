@@ -30,6 +30,8 @@ import {
   listIdentityMailboxes,
   type Need
 } from "./finals.ts"
+import { withoutRound } from "../data/rounds.ts"
+import { readWhereStored } from "../log/rounds.ts"
 
 /** The request whose payment has not happened. */
 interface Checkout {
@@ -68,7 +70,7 @@ const judgeRetries = Effect.fnUntraced(function* (
   let need: Need = "unneeded"
   for (const retry of listRetries(checkout, tries)) {
     const { claim } = retry
-    const history = isInSessionOf(checkout, claim) ? checkout.history : yield* readHistory(log, claim.session)
+    const history = isInSessionOf(checkout, claim) ? checkout.history : yield* readHistoryOfRetry(log, claim)
     if (wasSessionDeleted(history, claim)) continue
     // this retry and all later ones pay for that newer booking
     if (hasBookedAgain(checkout, history, claim)) break
@@ -89,15 +91,20 @@ const listRetries = <Try extends { readonly claim: Claim }>(
 ): ReadonlyArray<Try> => {
   const paymentCalls = listCallsInRun(checkout.history, checkout.paymentRun)
   const paymentPlaces = new Set(paymentCalls.map(({ storedRun }) => storedRun.run.opening.place))
-  const ourLastIndex = tries.findLastIndex(
-    ({ claim }) => isInSessionOf(checkout, claim) && paymentPlaces.has(claim.place)
-  )
+  const ourLastIndex = tries.findLastIndex(({ claim }) => isInJobOf(checkout, claim) && paymentPlaces.has(claim.place))
   return ourLastIndex === -1 ? [] : tries.slice(ourLastIndex + 1)
 }
 
 /** A session that was deleted and begun again has the same id, so we also compare its random `salt`. */
 const isInSessionOf = ({ history, session }: Checkout, claim: Claim): boolean =>
   claim.session === session && claim.salt === history.salt
+
+/** The checkout may belong to a round of a job, and that round may have ended since we read it. */
+const isInJobOf = ({ history, session }: Checkout, claim: Claim): boolean =>
+  withoutRound(claim.session) === withoutRound(session) && claim.salt === history.salt
+
+const readHistoryOfRetry = (log: Log, retry: Claim): Effect.Effect<History, LogError> =>
+  readWhereStored(log, [retry], ([claim]) => readHistory(log, claim!.session))
 
 const wasSessionDeleted = (history: History, claim: Claim): boolean => {
   const eventsByPlaceOfRun = history.parts

@@ -303,13 +303,13 @@ describe("on SQLite", () => {
       success: Schema.Int,
       contract: Contract.once(["order"]),
       handler: () => Effect.sync(() => ++hotel.bookings),
-      compensate: () => Effect.sync(() => void hotel.cancellations++)
+      compensate: () => Effect.sync(() => hotel.cancellations++)
     })
     const Pay = Tool.make("pay", {
       parameters: Schema.Struct({ card: Schema.String }),
       failure: Schema.Struct({ status: Schema.Int }),
       contract: Contract.request({ landsWithin: 0 }),
-      handler: () => (bank.isDown ? Effect.fail({ status: 504 }) : Effect.sync(() => void bank.charges++))
+      handler: () => (bank.isDown ? Effect.fail({ status: 504 }) : Effect.asVoid(Effect.sync(() => bank.charges++)))
     })
     const checkOut = (card: string) =>
       Fanout.atomic(Effect.andThen(Fanout.call(Book, { order: 7 }), Fanout.call(Pay, { card }, { final: true })))

@@ -1,6 +1,8 @@
 /** A runner suspends a job that sleeps or waits for a signal, and wakes it. The jobs follow Effect's `TestClock`. */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Inbox, Session, Signal, Tool } from "@toolscope/core"
+import { Contract, Fanout, Inbox, Question, Session, Signal, Tool } from "@toolscope/core"
+import { makeRounds } from "@toolscope/core/internal/shared/inbox"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
@@ -8,6 +10,7 @@ import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { Program, Runner } from "../../src/index.ts"
+import { keeperOf } from "../../src/internal/definition.ts"
 import { awaitStatus, makeAlerts, onRunner, until } from "./checkout.ts"
 
 const Remind = Program.make("Remind", { input: Schema.Int, success: Schema.String })
@@ -49,6 +52,50 @@ describe.concurrent("a long sleep", () => {
       assert.deepStrictEqual([yield* Fiber.join(caller), runs.begun], ["mailed", 2])
     }).pipe(onRunner(live))
   })
+
+  const Ask = Tool.make("ask", {
+    contract: Contract.readOnly,
+    handler: () => Effect.asVoid(Question.ask({ prompt: "Which?", schema: Schema.String, expires: "1 day" }))
+  })
+  const timers = {
+    sleep: Effect.sleep("1 day"),
+    timeout: Effect.timeoutOption(Paid.await, "1 day"),
+    question: Effect.ignore(Fanout.call(Ask))
+  }
+
+  it.effect.each(Object.entries(timers))(
+    "%s: a job that a runner with a fast clock has woken early is woken again",
+    ([, timer]) => {
+      const { alerts, awaitSuspension, live, runs } = makeJob(Effect.as(timer, "over"))
+      return Effect.gen(function* () {
+        const log = yield* runnersLog
+        yield* Effect.andThen(Remind.start("job", 1), awaitSuspension)
+        yield* TestClock.adjust("23 hours")
+        // the worker of that runner finds the time due, and the owner, whose clock is right, does not
+        const wakeUps: Array<string> = []
+        const clock = yield* Clock.Clock
+        const ahead = () => clock.currentTimeMillisUnsafe() + 3_600_000
+        const fastClock = { ...clock, currentTimeMillisUnsafe: ahead, currentTimeMillis: Effect.sync(ahead) }
+        yield* makeRounds({
+          log,
+          keeper: keeperOf("Remind"),
+          tools: Effect.succeed([]),
+          onNotification: (entry) => Effect.sync(() => wakeUps.push(entry.kind))
+        }).pipe(
+          Effect.flatMap(({ awaitIdle, runRound }) =>
+            Effect.replicateEffect(Effect.andThen(runRound("quick"), awaitIdle), 2)
+          ),
+          Effect.scoped,
+          Effect.provideService(Clock.Clock, fastClock)
+        )
+        assert.include(wakeUps, "stalled")
+        yield* Effect.all([Remind.start("job", 1), inRealTime(until(() => runs.begun >= 2)), awaitSuspension])
+        yield* TestClock.adjust("2 hours")
+        yield* inRealTime(awaitStatus(Remind, "job", "Succeeded"))
+        assert.deepStrictEqual(alerts, [])
+      }).pipe(onRunner(live))
+    }
+  )
 
   it.effect("ends by a timeout around it", () => {
     const sleep = Effect.delay(

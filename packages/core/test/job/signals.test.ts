@@ -102,6 +102,42 @@ describe("a wait", () => {
     })
   )
 
+  const Export = Tool.composite("export", { tools: [], success: Schema.String, handler: () => Shipped.await })
+  const inStep = <E>(code: Effect.Effect<string, E>) =>
+    Session.step("ask", Effect.orDie(code), { success: Schema.String })
+
+  it.effect("dies in a step, which would run twice, also through a tool", () =>
+    Effect.gen(function* () {
+      for (const code of [inStep(Shipped.await), inStep(Fanout.call(Export))])
+        assert.match(defectOf(yield* Effect.exit(makeJob(code).run)), /its step would run again.*Tool\.composite/)
+    })
+  )
+
+  it.effect("follows a step in a composite tool, which runs that step once", () =>
+    Effect.gen(function* () {
+      let askedCount = 0
+      const handler = () => Effect.andThen(inStep(Effect.sync(() => `export ${++askedCount}`)), Shipped.await)
+      const { run, send, suspend } = makeJob(
+        Fanout.call(Tool.composite("export", { tools: [], success: Schema.String, handler }))
+      )
+      yield* Effect.andThen(suspend, send(Shipped, "file"))
+      assert.deepStrictEqual([yield* run, askedCount], ["file", 1])
+    })
+  )
+
+  it.effect("continues in a step if its job has begun under the rules of 0.14", () =>
+    Effect.gen(function* () {
+      const first = makeJob(Effect.andThen(Cancelled.await, inStep(Shipped.await)))
+      yield* first.suspend
+      const old = makeJob(Effect.andThen(Cancelled.await, inStep(Shipped.await)))
+      const opened = yield* old.log.open(id)
+      for (const tick of yield* first.log.read(id))
+        opened.append(JSON.parse(JSON.stringify(tick).replaceAll(/"rules":\d+/g, '"rules":3')))
+      yield* Effect.all([opened.flush, old.send(Cancelled, "no"), old.suspend, old.send(Shipped, "file")])
+      assert.strictEqual(yield* old.run, "file")
+    })
+  )
+
   it.effect("raises the format, which an earlier release refuses", () =>
     Effect.gen(function* () {
       const { log, suspend } = makeJob(Shipped.await)

@@ -193,6 +193,17 @@ describe.each([1280, 390])("at a width of %i", { timeout: 120_000 }, (width) => 
     await look(page, "unreadable")
   })
 
+  it("lists a signal with a misspelt name as text, and hides its value", async () => {
+    const { log, run, site, start } = await startShop({})
+    await start("ships", 1)
+    await run(Signal.make("<b>shiped", Schema.String).send(log, "ships", "card-of-bea", { id: "parcel" }))
+    const page = await open(`${site}#session=ships`)
+    await page.locator("h1", { hasText: "Waits for a signal" }).waitFor()
+    await sees(page, "Unread signals")
+    await sees(page, "<b>shiped, with the id parcel")
+    await look(page, "misspelt")
+  })
+
   it("warns before the approval of a repeat, and of no other call", async () => {
     const { entryOf, paid, site, start } = await startShop({})
     for (const [id, order] of [

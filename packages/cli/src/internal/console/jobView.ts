@@ -68,6 +68,18 @@ export const childrenOf = (stories: Visit["stories"], { story }: Told): Effect.E
   ])
 }
 
+const maxSignals = 10
+
+const unreadSignalsOf = ({ unreadSignals }: JobState): Content => {
+  const rows = unreadSignals
+    .slice(0, maxSignals)
+    .map(
+      ({ id, name, sentAt }) =>
+        markup`<div class="text">${timeOf(sentAt)}: ${plain(name, 100)}, with the id ${plain(id, 100)}</div>`
+    )
+  return unreadSignals.length > maxSignals ? [...rows, `and ${unreadSignals.length - maxSignals} more`] : rows
+}
+
 /** The error of a held call names its tool already. */
 const withTool = (tool: string, error: string): string => (error.startsWith(`${tool}: `) ? error : `${tool}: ${error}`)
 
@@ -84,6 +96,7 @@ export const jobFactsOf = ({ job, program, state, story }: Told, children: Conte
     rowsOf([
       ...programRowsOf(program),
       ["Children", children],
+      ["Unread signals", unreadSignalsOf(job)],
       stopRowOf(stop),
       [
         "Last failed call",

@@ -15,7 +15,7 @@ import {
 } from "@toolscope/core/internal/shared/inbox"
 import { isStoredTurn } from "@toolscope/core/internal/shared/repeats"
 import { statusIn, type Tick } from "@toolscope/core/internal/shared/runners"
-import { findAwaitedNow } from "@toolscope/core/internal/shared/signals"
+import { findAwaitedNow, listUnreadSignals } from "@toolscope/core/internal/shared/signals"
 import { type Status, statusOfOpen } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
@@ -53,6 +53,7 @@ export interface JobState {
   readonly awaitedWrites: ReadonlyArray<WriteWait>
   /** The failures that the job has got past, oldest first. The job's story omits them. */
   readonly earlierFailures: ReadonlyArray<{ readonly at: number; readonly why: string }>
+  readonly unreadSignals: ReturnType<typeof listUnreadSignals>
   /** `by` is absent unless an operator has stopped it. */
   readonly stop: { readonly at: number; readonly by?: string } | undefined
 }
@@ -146,6 +147,7 @@ export const readJobState = Effect.fnUntraced(function* (
     wait: isUnfinished ? findJobWait(job) : undefined,
     awaitedWrites: isStopped ? [] : (findWait(job.records, ticks)?.writes ?? []),
     earlierFailures: listEarlierFailures(job),
+    unreadSignals: listUnreadSignals(ticks, mail),
     stop: isStopped ? stop : undefined
   }
 })

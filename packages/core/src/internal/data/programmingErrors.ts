@@ -24,6 +24,9 @@ export const isProgrammingError = (error: unknown): error is Error => {
   return Result.getOrElse(Result.try(check), () => false)
 }
 
+/** Toolscope has refused what the code does. A `Program` does not try such a step again, because only other code can help. */
+export class MisuseError extends Error {}
+
 /** `fetch` quotes the value of a header that it refuses, such as a key with a line break. */
 const invalidHeaderValue = /(?<=Headers\.\w+: ")[^]*?(?=" is an invalid header value)/g
 

@@ -57,6 +57,17 @@ export const listSignals = (mailbox: ReadonlyArray<Mail>): ReadonlyArray<StoredS
 export const listTakenSignals = (ticks: ReadonlyArray<Tick>): ReadonlyArray<TakenSignal> =>
   ticks.flatMap(({ input }) => (input?.kind === "signal" ? (input.value as TakenSignal) : []))
 
+/** The application's signals that a job has not taken. Their values may hold secrets, which only the job's schemas could mask. */
+export const listUnreadSignals = (
+  ticks: ReadonlyArray<Tick>,
+  mailbox: ReadonlyArray<Mail>
+): ReadonlyArray<{ readonly name: string; readonly id: string; readonly sentAt: number }> => {
+  const taken = new Set(listTakenSignals(ticks).map(({ entry }) => entry))
+  return listSignals(mailbox)
+    .filter(({ entry, name }) => !taken.has(entry) && !name.startsWith(reservedPrefix))
+    .map(({ at, id, name }) => ({ name, id, sentAt: at }))
+}
+
 // ---- children
 
 /** Begins the names of Toolscope's own signals, steps and patches. */

@@ -2,6 +2,7 @@
  * Refuses a request whose address the database cannot store. Otherwise the cluster would retry it, and then report that
  * it is unreachable.
  */
+import { mustBe } from "@toolscope/core/internal/shared/mistakes"
 import * as Log from "@toolscope/core/Log"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -17,6 +18,10 @@ export const checkIds = (
   name: string,
   session: string
 ): Effect.Effect<void, ProgramError> => {
+  if (typeof session !== "string") {
+    const reason = new InvalidId({ why: mustBe("the id of a job", "a string", session) })
+    return Effect.fail(new ProgramError({ session: "", reason }))
+  }
   const refuse = (why: string) => Effect.fail(new ProgramError({ session, reason: new InvalidId({ why }) }))
   const widths = Context.get(cluster, Widths)
   const tooLong = (text: string, width: number): string | undefined => {

@@ -9,6 +9,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { SqlClient } from "effect/sql/SqlClient"
+import { RequestTables } from "./requests/tables.ts"
 
 const madeUpPrefix = "toolscope-runner-"
 
@@ -33,8 +34,11 @@ const dropDeadRunners = Effect.gen(function* () {
   if (madeUp.length === 0) return
   const connections = yield* sql<{ readonly name: string }>`
     SELECT DISTINCT application_name AS name FROM pg_stat_activity WHERE datname = current_database()`
-  for (const address of madeUp)
-    if (!connections.some(({ name }) => name === address.host)) yield* storage.unregister(address)
+  const { server } = yield* RequestTables
+  for (const address of madeUp.filter(({ host }) => !connections.some(({ name }) => name === host))) {
+    yield* server!.releaseLocks(address)
+    yield* storage.unregister(address)
+  }
 })
 
 const explainMix = (other: { readonly host: string; readonly port: number }): string => {

@@ -82,7 +82,15 @@ describe.concurrent("a parent", () => {
     for (const [place, wrap] of Object.entries(places))
       it.live(`cannot ${method} a job in ${place}, which could not undo it`, () => {
         const { charges, live } = makeShop((input, id) =>
-          Effect.orDie(Fanout.atomic(wrap(Effect.orDie(Effect.as(Card[method](`${id}/card`, input), "paid")))))
+          Effect.orDie(
+            Fanout.atomic(
+              wrap(
+                Effect.orDie(
+                  Effect.as(Card[method](`${id}/card`, input) as Effect.Effect<unknown, unknown, Runner.Runner>, "paid")
+                )
+              )
+            )
+          )
         )
         return Effect.gen(function* () {
           assert.match(String(yield* Effect.exit(Order.run("order", "pay"))), /"Card" cannot be undone/)

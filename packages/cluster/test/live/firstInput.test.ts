@@ -70,7 +70,8 @@ describe("a request with another input", () => {
       for (const send of [Checkout.run, Checkout.start]) {
         const id = `order ${payers.length}`
         const users = ["Ada", "Bob", "Eve"]
-        const request = (user: string) => Effect.exit(Effect.asVoid(send(id, { user, cents: 50 })))
+        const request = (user: string) =>
+          Effect.exit(Effect.asVoid<unknown, ProgramError.ProgramError, Runner.Runner>(send(id, { user, cents: 50 })))
         const exits = yield* Effect.forEach(users, request, { concurrency: "unbounded" })
         const status = yield* awaitStatus(Checkout, id, "Succeeded")
         const winners = users.filter((_, i) => Exit.isSuccess(exits[i]!))

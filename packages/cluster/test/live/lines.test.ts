@@ -21,7 +21,7 @@ it.live("a job keeps its key while it waits, and the others follow in the order 
     yield* awaitStatus(Sale, "asks", "AwaitsAnswer")
     yield* Sale.run("other article", "lamp")
     assert.deepStrictEqual([sold, (yield* Sale.status("z"))?._tag], [["other article"], "Queued"])
-    yield* Effect.all([Sale.run("last", "chair"), approve("asks")], { concurrency: 2 })
+    yield* Effect.all([Sale.runToEnd("last", "chair"), approve("asks")], { concurrency: 2 })
     assert.deepStrictEqual(sold, ["other article", "asks", "z", "y", "x", "last"])
   }).pipe(onRunner(sales.live))
 })

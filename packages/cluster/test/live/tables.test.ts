@@ -1,17 +1,14 @@
-/** We write to Effect Cluster's tables with statements of our own, and keep them apart from the application's cluster. */
+/** We keep our tables apart from the application's cluster. `assumptions.test.ts` compares our rows with Effect's. */
 import * as NodeCrypto from "@effect/platform-node/NodeCrypto"
 import * as PgClient from "@effect/sql-pg/PgClient"
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Session, Tool } from "@toolscope/core"
 import { PostgresLog } from "@toolscope/durable"
-import { Context, Effect, Layer, Redacted, Schema } from "effect"
+import { Effect, Layer, Redacted, Schema } from "effect"
 import { ClusterWorkflowEngine, SingleRunner, SqlMessageStorage, SqlRunnerStorage } from "effect/cluster"
 import { Workflow } from "effect/workflow"
 import { Program, Runner } from "../../src/index.ts"
-import { Run } from "../../src/internal/protocol.ts"
-import { Sender } from "../../src/internal/requests/sender.ts"
-import { storeForOwner } from "../../src/internal/send.ts"
-import { awaitStatus, poll, until } from "./checkout.ts"
+import { awaitStatus, until } from "./checkout.ts"
 import { startDatabases } from "./databases.ts"
 
 const { postgres } = await startDatabases()
@@ -25,36 +22,6 @@ const readRows = (url: string, select: string): ReadonlyArray<Record<string, unk
   JSON.parse(postgres.query(url, `SELECT COALESCE(jsonb_agg(found), '[]') FROM (${select}) AS found`))
 
 const ids = Array.from({ length: 12 }, (_, i) => `order-${i}`)
-
-it.live("stores a request in the same row as Effect does", () => {
-  const url = postgres.newDatabase()
-  return Effect.gen(function* () {
-    const request = { request: `"it's \\ ü \u0000"`, incarnation: 7 }
-    yield* storeForOwner("Echo", "order", Run, request)
-    yield* Context.get((yield* Runner.Runner).cluster, Sender).send({ program: "Echo", id: "order", request })
-    const select = `SELECT to_jsonb(m) - 'id' - 'request_id' - 'rowid' AS row, id = request_id AS own FROM toolscope_cluster_messages m`
-    const [theirs, ours] = readRows(url, select)
-    assert.nestedPropertyVal(theirs, "row.tag", "Run")
-    assert.deepStrictEqual(ours, theirs)
-  }).pipe(Effect.withSpan("checkout"), Effect.provide(Runner.postgres(url, { clientOnly: true })))
-})
-
-it.live("stores a reply that Effect reads, and deletes with its request", () => {
-  const url = postgres.newDatabase()
-  return Effect.gen(function* () {
-    yield* Echo.run("order", "hello")
-    const select = "SELECT CAST(id AS text) FROM toolscope_cluster_messages WHERE processed"
-    const [row] = yield* poll(
-      Effect.sync(() => readRows(url, select)),
-      ({ length }) => length === 1
-    )
-    const storage = yield* SqlMessageStorage.makeEncodedStorage({ prefix: "toolscope_cluster" })
-    const [reply] = yield* storage.repliesFor([String(row!["id"])])
-    assert.nestedPropertyVal(reply, "exit._tag", "Success")
-    assert.strictEqual(yield* storage.deleteProcessed({ entityType: "Echo", completedBefore: Infinity, limit: 9 }), 1)
-    assert.isEmpty(readRows(url, "SELECT 1 FROM toolscope_cluster_replies"))
-  }).pipe(Effect.provide([Layer.provideMerge(echo, Runner.postgres(url)), clientOf(url)]))
-})
 
 it.live("runs all jobs beside the application's own workflows on one database", () => {
   const url = postgres.newDatabase()
@@ -109,6 +76,26 @@ it.live("adopts the requests that 0.13 has stored in Effect's default tables, an
       yield* awaitStatus(Echo, "late", "Succeeded")
     }).pipe(Effect.provide(Layer.provideMerge(echo, Runner.postgres(url, { lease: "6 seconds" }))))
     assert.deepStrictEqual(readRows(url, "SELECT entity_type FROM cluster_messages"), [{ entity_type: "Theirs" }])
+  })
+)
+
+it.live("takes the jobs of a killed runner at once, also in a schema of their own", () =>
+  Effect.gen(function* () {
+    const url = postgres.newDatabase()
+    postgres.query(url, "CREATE SCHEMA jobs")
+    const runner = Runner.postgres(`${url}&options=--search_path%3Djobs`, { lease: "10 minutes" })
+    const run = (id: string) => Effect.provide(Echo.run(id, id), Layer.provideMerge(echo, runner), { local: true })
+    // A killed runner leaves its rows behind, so put them back after it has ended.
+    const saveRows = `SET search_path = jobs; CREATE TABLE locks AS TABLE toolscope_cluster_locks; CREATE TABLE runners AS TABLE toolscope_cluster_runners`
+    yield* Effect.andThen(
+      Echo.run("before", ""),
+      Effect.sync(() => postgres.query(url, saveRows))
+    ).pipe(Effect.provide(Layer.provideMerge(echo, runner), { local: true }))
+    postgres.query(
+      url,
+      "SET search_path = jobs; INSERT INTO toolscope_cluster_locks TABLE locks; INSERT INTO toolscope_cluster_runners TABLE runners"
+    )
+    assert.strictEqual(yield* Effect.timeout(run("after"), "20 seconds"), "after")
   })
 )
 

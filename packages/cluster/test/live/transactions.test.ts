@@ -8,7 +8,7 @@ import { SqlClient } from "effect/sql"
 import { afterAll } from "vitest"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { Program, Runner } from "../../src/index.ts"
-import { Checkout, makeCheckout, onRunner } from "./checkout.ts"
+import { Checkout, makeCheckout, onRunner, poll, until } from "./checkout.ts"
 import { newFile } from "./files.ts"
 
 const postgres = await startPostgres()
@@ -171,6 +171,96 @@ it.live("a commit gives its job a status, its first input and its turn, even whi
 
     yield* Effect.provide(Sale.runToEnd("sale-7", 7), worker, { local: true })
     assert.deepStrictEqual(sold, [1, 2, 4, 5, 6, 7])
+  }).pipe(Effect.provide([Runner.postgres(url, { clientOnly: true }), onPostgres(url)]))
+})
+
+it.live("behind a pooler, needs no connection beside that of its transaction", () =>
+  Effect.gen(function* () {
+    const url = (yield* Effect.promise(() => postgres.startPooler("default_pool_size = 3")))(postgres.newDatabase())
+    const Login = Program.make("Login", { input: Schema.Struct({ token: Schema.Redacted(Schema.String) }) })
+    yield* Effect.gen(function* () {
+      const sql = yield* SqlClient.SqlClient
+      /** Each of the pooler's connections has a transaction before the first `start`. */
+      const inFullPool = <A, E, R>(start: (order: number) => Effect.Effect<A, E, R>) => {
+        const allAreOpen = Latch.makeUnsafe()
+        let openCount = 0
+        const awaitOthers = Effect.suspend(() => (++openCount === 3 ? allAreOpen.open : allAreOpen.await))
+        const place = (order: number) => sql.withTransaction(Effect.andThen(awaitOthers, start(order)))
+        return Effect.timeout(Effect.forEach([1, 2, 3], place, { concurrency: 3 }), "20 seconds")
+      }
+      const ship = (order: number) => Ship.start(`order-${order}`, order)
+      assert.deepStrictEqual(
+        [yield* inFullPool(ship), yield* inFullPool(ship)],
+        [
+          [true, true, true],
+          [false, false, false]
+        ]
+      )
+      assert.deepStrictEqual(yield* Ship.status("order-1"), { _tag: "Running", input: 1 })
+      assert.include(
+        (yield* Effect.flip(inFullPool((order) => Ship.start(`order-${order}`, 0)))).message,
+        "another input"
+      )
+
+      // the log must learn of the secret, although the first transaction that has told it rolls back
+      const login = (number: number) => Login.start(`login-${number}`, { token: Redacted.make("secret") })
+      yield* Effect.ignore(sql.withTransaction(Effect.andThen(login(0), Effect.fail("rolls back"))))
+      assert.isUndefined(yield* Login.status("login-0"))
+      yield* inFullPool(login)
+      assert.lengthOf(yield* sql`SELECT 1 FROM toolscope_mail WHERE session LIKE '%#toolscope-secrets'`, 1)
+    }).pipe(
+      Effect.provide([
+        Runner.postgres(url, { clientOnly: true }),
+        PgClient.layer({ url: Redacted.make(url), prepare: false })
+      ])
+    )
+  })
+)
+
+it.live("still joins a transaction after the database has restarted", () => {
+  const [url, shipped] = [postgres.newDatabase(), [] as Array<number>]
+  return Effect.gen(function* () {
+    const sql = yield* SqlClient.SqlClient
+    yield* Effect.promise(() => postgres.kill().then(postgres.start))
+    const start = sql.withTransaction(Ship.start("order-1", 1))
+    assert.isTrue(yield* Effect.retry(Effect.delay(start, 200), { times: 20 }))
+    yield* awaitShipment("order-1")
+  }).pipe(withShop(Runner.postgres(url, { lease: "6 seconds" }), onPostgres(url), shipped))
+})
+
+it.live("no commit that stores a request also notifies, so commits that wait for a standby do not queue", () => {
+  const url = postgres.newDatabase()
+  const requireStandby = (name: string) => {
+    postgres.query(url, `ALTER SYSTEM SET synchronous_standby_names = '${name}'`)
+    postgres.query(url, "SELECT pg_reload_conf()")
+  }
+  const waits = `SELECT wait_event FROM pg_stat_activity WHERE wait_event IN ('SyncRep', 'object')`
+  const listWaits = Effect.sync(() => postgres.query(url, waits).split("\n"))
+  return Effect.gen(function* () {
+    const sql = yield* SqlClient.SqlClient
+    const mayCommit = yield* Latch.make()
+    let startedCount = 0
+    const place = (order: number) =>
+      sql.withTransaction(
+        Effect.all([Ship.start(`order-${order}`, order), Effect.sync(() => startedCount++), mayCommit.await])
+      )
+    const orders = yield* Effect.forkChild(Effect.forEach([1, 2, 3], place, { concurrency: 3 }))
+    yield* until(() => startedCount === 3)
+    yield* Effect.gen(function* () {
+      yield* Effect.acquireRelease(
+        Effect.sync(() => requireStandby("absent")),
+        () => Effect.sync(() => requireStandby(""))
+      )
+      yield* Effect.sleep("1 second")
+      yield* Effect.forkDetach(Ship.start("order-4", 4))
+      yield* mayCommit.open
+      assert.deepStrictEqual(yield* poll(listWaits, ({ length }) => length === 4), Array(4).fill("SyncRep"))
+      assert.strictEqual(
+        postgres.query(url, "SELECT count(*) FROM pg_locks WHERE locktype = 'object' AND mode = 'AccessExclusiveLock'"),
+        "0"
+      )
+    }).pipe(Effect.scoped)
+    yield* Fiber.join(orders)
   }).pipe(Effect.provide([Runner.postgres(url, { clientOnly: true }), onPostgres(url)]))
 })
 

@@ -72,7 +72,7 @@ const submit = Effect.fn(
     yield* sql`INSERT INTO tickets VALUES (${id}, ${customer}, ${text}, ${now}, 'accepted') ON CONFLICT DO NOTHING`
     if ((yield* sql`SELECT id FROM tickets WHERE id = ${id} AND text = ${text}`).length === 0)
       return yield* new Conflict()
-    return yield* Ticket.start(id, { customer, text })
+    yield* Ticket.start(id, { customer, text })
   },
   // On PostgreSQL, the job commits with the row. On SQLite, a failure between them leaves the job to the client's next try.
   (effect) =>

@@ -3,12 +3,8 @@
  *
  * **A stop needs no place.** It passes the requests that wait, and brings those of its own job along.
  */
-import { makeBatcher } from "@toolscope/durable/internal/shared/runners"
 import type * as Message from "effect/cluster/Message"
 import * as MessageStorage from "effect/cluster/MessageStorage"
-import type { RunnerAddress } from "effect/cluster/RunnerAddress"
-import { RunnerStorage } from "effect/cluster/RunnerStorage"
-import type { ShardId } from "effect/cluster/ShardId"
 import * as Snowflake from "effect/cluster/Snowflake"
 import * as SqlMessageStorage from "effect/cluster/SqlMessageStorage"
 import * as Context from "effect/Context"
@@ -108,18 +104,3 @@ export const layerPostgres = Layer.effect(
     })
   })
 ).pipe(Layer.provide(Snowflake.layerGenerator))
-
-/** Before each reply, the cluster confirms the lock of its shard, on one connection. Let those checks share a statement. */
-export const layerSharedLockChecks: Layer.Layer<RunnerStorage, never, RunnerStorage> = Layer.effect(
-  RunnerStorage,
-  RunnerStorage.useSync((storage) => {
-    const confirmLocks = makeBatcher((checks: ReadonlyArray<readonly [RunnerAddress, ReadonlyArray<ShardId>]>) =>
-      storage.refresh(checks[0]![0], new Set(checks.flatMap(([, shards]) => shards)), { heartbeat: false })
-    )
-    return {
-      ...storage,
-      refresh: (address, shards, options) =>
-        options?.heartbeat === false ? confirmLocks([address, [...shards]]) : storage.refresh(address, shards, options)
-    }
-  })
-)

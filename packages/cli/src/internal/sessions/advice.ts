@@ -23,6 +23,7 @@ export const adviceOf = (entry: InboxEntry): string => {
   if (review === "unfinished") return "If your application will run the job again, wait. Otherwise end it for good"
   if (review === "doubled") return "Look both up at their service. Remove this one there only if the earlier one stands"
   if (isUnreadableSignal(entry)) return "Its schema rejects a signal. Do what its error says"
+  if (kind === "stalled" && entry.tool === "schedule") return "A schedule needs you. Do what its error says"
   if (kind === "stalled") return "Find the cause in the log of the server, and remove it"
   if (isEntryHeldBack(entry)) return "Do not remove it now. This entry closes or returns once the final call is settled"
   if (isStrandedWrite(entry))

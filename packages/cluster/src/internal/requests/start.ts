@@ -6,6 +6,7 @@ import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
+import { Served } from "../served.ts"
 import type { Cluster } from "../sharding.ts"
 import { listen } from "./bell.ts"
 import { RunnerCallers } from "./callers.ts"
@@ -38,5 +39,6 @@ export const startRequests = (
     yield* Effect.forkScoped(readWhenNeeded(yield* RunnerPlaces, sharding))
     yield* Effect.forkScoped(callers.poll(sharding, yield* MessageStorage, Duration.toMillis(lease)))
     if (server !== undefined) yield* Effect.forkScoped(listen(log, server))
+    Context.get(cluster, Served).runnerScope = yield* Effect.scope
     return Context.add(cluster, Sender, yield* makeSender(log))
   }).pipe(Effect.provideContext(cluster))

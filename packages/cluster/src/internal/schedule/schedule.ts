@@ -1,35 +1,34 @@
 /**
- * Starts a job for each time of a cron expression. `ClusterCron` is the alarm: one runner gets it, also if it is overdue.
+ * Starts a job for each time of a cron expression. One runner gets the alarm for that time (`alarm.ts`).
  *
  * - **The id is the time**, so an alarm that rings twice starts no second job.
  * - **An alarm covers every time until now.** `ClusterCron` sets the next one from the present, and would skip those between.
+ * - **Old times wait for a person** (`entries.ts`), who may no longer want them. Only the latest one always starts.
  */
 import { recordWait } from "@toolscope/core/internal/shared/inbox"
-import { logError, logWarning } from "@toolscope/core/internal/shared/mistakes"
+import { logError, mustBe } from "@toolscope/core/internal/shared/mistakes"
 import { readLastRestore } from "@toolscope/core/internal/shared/runners"
 import type { LogError } from "@toolscope/core/Log"
 import * as Clock from "effect/Clock"
 import * as ClusterCron from "effect/cluster/ClusterCron"
-import * as Entity from "effect/cluster/Entity"
-import * as MessageRetention from "effect/cluster/MessageRetention"
 import { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
-import * as Cron from "effect/Cron"
+import type * as Cron from "effect/Cron"
 import * as DateTime from "effect/DateTime"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Option from "effect/Option"
-import * as Result from "effect/Result"
-import { Runner } from "../Runner.ts"
-import { prepareAndCheck, start } from "./caller.ts"
-import { type Definition, keeperOf } from "./definition.ts"
-import { admitRequest } from "./firstRequest.ts"
-import { checkIds } from "./ids.ts"
-import { untilReachable } from "./inJob.ts"
-import { retryWhileLost } from "./send.ts"
-import { IsClientOnly, Served } from "./served.ts"
-import { findRequest } from "./storedJob.ts"
+import { Runner } from "../../Runner.ts"
+import { prepareAndCheck, start } from "../caller.ts"
+import { type Definition, keeperOf } from "../definition.ts"
+import { admitRequest } from "../firstRequest.ts"
+import { checkIds } from "../ids.ts"
+import { untilReachable } from "../inJob.ts"
+import { retryWhileLost } from "../send.ts"
+import { IsClientOnly, Served } from "../served.ts"
+import { findRequest, readJob } from "../storedJob.ts"
+import { entityTypeOf, layerAlarm } from "./alarm.ts"
+import { idOf, lastBefore, nextAfter, parseCron } from "./cron.ts"
+import { reportMissedTimes } from "./entries.ts"
 
 interface Input<I> {
   /** Makes the input of the job for a time. Use nothing but that time, because another runner may ask again. */
@@ -42,7 +41,7 @@ interface Input<I> {
  * @since 0.14.0
  */
 export type ScheduleOptions<I> = (void extends I ? Partial<Input<I>> : Input<I>) & {
-  /** The zone of the expression, such as `"Europe/Oslo"`. Default `"UTC"`. */
+  /** The zone of the expression, such as `"Europe/Oslo"` or `"+02:00"`, but no abbreviation. Default `"UTC"`. */
   readonly timeZone?: string
   /** Begins the id of each job. Each schedule needs its own. Default: the name of the Program. */
   readonly name?: string
@@ -54,29 +53,23 @@ const catchUpMillis = 3_600_000
 /** A time that is this near might pass between our last look and the moment when the next alarm is set. */
 const marginMillis = 100
 
-const nextAfter = (cron: Cron.Cron, millis: number): number => Cron.next(cron, new Date(millis)).getTime()
-
 /** The first time that an alarm for `alarm` starts at `now`: none that is over an hour old, unless it is the latest. */
 export const findFirstTime = (cron: Cron.Cron, alarm: number, now: number): number => {
   // a deploy may have changed the expression since the alarm was set
   const first = nextAfter(cron, alarm - 1)
   if (first >= now - catchUpMillis) return first
   const firstRecent = nextAfter(cron, now - catchUpMillis - 1)
-  return firstRecent <= now ? firstRecent : Math.max(first, Cron.prev(cron, new Date(now)).getTime())
+  return firstRecent <= now ? firstRecent : Math.max(first, lastBefore(cron, now))
 }
 
-const parseCron = (expression: string, timeZone: string): Result.Result<Cron.Cron, string> => {
-  if (typeof expression !== "string")
-    return Result.fail(`the expression must be a string, but is ${String(expression)}`)
-  if (Option.isNone(DateTime.zoneFromString(timeZone))) return Result.fail(`the time zone "${timeZone}" is unknown`)
-  const refuse = (why: string) => `the expression "${expression}" is invalid: ${why}`
-  return Result.flatMap(
-    Result.mapError(Cron.parse(expression, timeZone), ({ message }) => refuse(message)),
-    (cron) => Result.try({ try: () => (Cron.next(cron), cron), catch: () => refuse("no date fits it") })
-  )
+const findMistakeInOptions = ({ input, name, timeZone: _, ...others }: Partial<ScheduleOptions<unknown>>) => {
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined) return `it has no option "${unknown}". Its options are input, name and timeZone`
+  if (name !== undefined && typeof name !== "string") return mustBe("name", "a string", name)
+  if (input !== undefined && typeof input !== "function")
+    return "input must be a function from the time to the job's input"
+  return undefined
 }
-
-const idOf = (name: string, millis: number): string => `${name}/${new Date(millis).toISOString().replace(".000", "")}`
 
 const leaveToPerson = (program: string, id: string, why: string): Effect.Effect<unknown, LogError, Runner> =>
   Runner.use(({ log }) =>
@@ -106,18 +99,17 @@ export const layerSchedule = <I, A, E>(
       const refuse = (why: string) => Effect.die(new RangeError(`the schedule "${name}" cannot start: ${why}`))
       const runner = yield* Runner
       const { cluster } = runner
+      const mistake = findMistakeInOptions(options)
+      if (mistake !== undefined) return yield* refuse(mistake)
       const cron = yield* Effect.catch(Effect.fromResult(parseCron(expression, timeZone)), refuse)
-      if (input !== undefined && typeof input !== "function")
-        return yield* refuse("input must be a function from the time to the job's input")
-      const entity = Entity.make(`ClusterCron/toolscope/${name}`, [])
-      yield* Effect.catch(checkIds(runner, entity.type, idOf(name, 0)), ({ message }) => refuse(message))
+      yield* Effect.catch(checkIds(runner, entityTypeOf(name), idOf(name, 0)), ({ message }) => refuse(message))
       if (Context.get(cluster, IsClientOnly)) return yield* refuse("a runner with clientOnly keeps no schedule")
-      const { schedules } = Context.get(cluster, Served)
-      if (schedules.has(name))
+      const { openSchedules } = Context.get(cluster, Served)
+      if (openSchedules.has(name))
         return yield* refuse("another schedule has this name, so give one of them the option name")
       yield* Effect.acquireRelease(
-        Effect.sync(() => schedules.add(name)),
-        () => Effect.sync(() => schedules.delete(name))
+        Effect.sync(() => openSchedules.add(name)),
+        () => Effect.sync(() => openSchedules.delete(name))
       )
 
       const startAt = (millis: number) => {
@@ -139,13 +131,23 @@ export const layerSchedule = <I, A, E>(
         )
       }
 
+      const startBetween = Effect.fnUntraced(function* (first: number, last: number) {
+        for (let time = nextAfter(cron, first - 1); time <= last; time = nextAfter(cron, time)) yield* startAt(time)
+      })
+
+      /** A runner may have started the first of these times just before it died. */
+      const reportTimesWithoutJob = Effect.fnUntraced(function* (from: number, last: number) {
+        for (let first = from; first <= last; first = nextAfter(cron, first))
+          if (findRequest(yield* readJob(runner.log, idOf(name, first))) === undefined)
+            return yield* reportMissedTimes(definition.name, name, { first, last })
+      })
+
       const startDueJobs = Effect.gen(function* () {
         const alarm = DateTime.toEpochMillis(yield* ClusterCron.CurrentScheduledTime)
         let time = findFirstTime(cron, alarm, yield* Clock.currentTimeMillis)
-        if (time > nextAfter(cron, alarm - 1))
-          yield* logWarning(
-            `toolscope: no runner was up for a long time, so the schedule "${name}" skips its times before ${idOf(name, time)}`
-          )
+        const firstDue = nextAfter(cron, alarm - 1)
+        if (time > firstDue)
+          yield* untilReachable(retryWhileLost(name, reportTimesWithoutJob(firstDue, lastBefore(cron, time))))
         for (let now; time <= (now = yield* Clock.currentTimeMillis) + marginMillis; time = nextAfter(cron, time)) {
           if (time > now) yield* Effect.sleep(time - now)
           yield* startAt(time)
@@ -159,11 +161,18 @@ export const layerSchedule = <I, A, E>(
         yield* Context.get(cluster, Sharding).pollStorage
       })
 
-      const execute = startDueJobs.pipe(Effect.provideService(Runner, runner), Effect.interruptible)
-      return Layer.mergeAll(
-        ClusterCron.make({ name: `toolscope/${name}`, cron, execute, skipIfOlderThan: Duration.days(36_500) }),
-        MessageRetention.make({ entity, retention: "1 hour" }),
-        Layer.effectDiscard(Effect.forkScoped(Effect.forever(pollAtNextTime)))
-      ).pipe(Layer.provide(Layer.succeedContext(cluster)))
+      const withRunner = Effect.provideService(Runner, runner)
+      return Layer.merge(
+        layerAlarm(runner, name, {
+          program: definition.name,
+          cron,
+          onAlarm: startDueJobs.pipe(withRunner, Effect.interruptible),
+          startBetween: (first, last) => withRunner(startBetween(first, last))
+        }),
+        Layer.provide(
+          Layer.effectDiscard(Effect.forkScoped(Effect.forever(pollAtNextTime))),
+          Layer.succeedContext(cluster)
+        )
+      )
     })
   )

@@ -5,7 +5,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends tini && rm -rf 
 WORKDIR /app
 # Fill this folder from a clone: npm run tarballs -- THIS_FOLDER/tarballs
 COPY tarballs tarballs
-RUN npm install ./tarballs/*.tgz @effect/sql-pg@~4.2.1
+RUN npm install ./tarballs/*.tgz @effect/sql-pg@~4.2.3
 COPY tools.ts ./
 USER node
 ENTRYPOINT ["tini", "--", "node_modules/.bin/toolscope"]

@@ -178,9 +178,9 @@ describe("from the tarballs, in part", { timeout }, () => {
   it("the command installs beside a pinned Effect, if its client for models is pinned too", async () => {
     const cwd = newProject()
     const parts = ["platform-node", "platform-node-shared", "sql-sqlite-node", "ai-openai-compat"]
-    await shell(`npm install --save-exact effect@4.2.1 ${parts.map((name) => `@effect/${name}@4.2.1`).join(" ")}`, cwd)
+    await shell(`npm install --save-exact effect@4.2.3 ${parts.map((name) => `@effect/${name}@4.2.3`).join(" ")}`, cwd)
     await shell((await packInto(cwd, "cli")).npm, cwd)
-    assert.notMatch(await succeed("npm", ["ls", "effect"], cwd), /effect@(?!4\.2\.1\b)/)
+    assert.notMatch(await succeed("npm", ["ls", "effect"], cwd), /effect@(?!4\.2\.3\b)/)
     assert.include(await succeed("npx", ["--no-install", "toolscope", "agent", "--help"], cwd), "--model")
   })
 

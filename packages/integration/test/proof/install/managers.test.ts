@@ -50,6 +50,6 @@ it("a member of a pnpm monorepo installs by the printed lines", { timeout }, asy
   write(monorepo, [["pnpm-workspace.yaml", "packages:\n  - apps/*\n"]])
   const { pnpm, pnpmWorkspace } = await packInto(member, "agent")
   write(monorepo, [["pnpm-workspace.yaml", readFileSync(settings, "utf8") + pnpmWorkspace]])
-  await shell(`${await fetchManager("pnpm@12.31.0")}\n${pnpm.trim()} effect@~4.2.1`, member)
+  await shell(`${await fetchManager("pnpm@12.31.0")}\n${pnpm.trim()} effect@~4.2.3`, member)
   await runsReadmeOf("@toolscope/agent", member)
 })

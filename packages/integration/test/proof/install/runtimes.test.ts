@@ -24,8 +24,8 @@ beforeAll(async () => {
     ["package.json", `{ "type": "module", ${bunOverrides} }`],
     ["shop.mjs", shop]
   ])
-  const drivers = ["pg", "sqlite-bun", "sqlite-do", "libsql", "d1"].map((name) => `@effect/sql-${name}@~4.2.1`)
-  await sh(`${bun} effect@~4.2.1; bun add zod ai@7 ${drivers.join(" ")}`)
+  const drivers = ["pg", "sqlite-bun", "sqlite-do", "libsql", "d1"].map((name) => `@effect/sql-${name}@~4.2.3`)
+  await sh(`${bun} effect@~4.2.3; bun add zod ai@7 ${drivers.join(" ")}`)
 }, 900_000)
 
 /** Pays one order inside a transaction that is rolled back, and then 40 orders, each twice at once. */

@@ -67,7 +67,10 @@ describe.each(["a Program", "a job"])("%s that reminds until it is paid", (form)
       {
         setup: Effect.sync(() => ({ reminders: 0 })),
         start: (world) => {
-          const handler = () => Effect.sync(() => void world.reminders++)
+          const handler = () =>
+            Effect.sync(() => {
+              world.reminders++
+            })
           const Remind = Tool.make("remind", { contract: Contract.idempotent, handler })
           const remind = Effect.gen(function* () {
             for (let sent = 0; sent < atMost; sent++) {
@@ -129,8 +132,14 @@ describe("a payment without its idempotency key", () => {
         const Label = Tool.make("label", { parameters: Leg, contract: Contract.idempotent, handler: () => Effect.void })
         const Charge = Tool.make("charge", {
           contract: Contract.make({ effect: "additive", repeat: "keyed" }),
-          handler: () => Effect.sync(() => void bank.charged++),
-          compensate: () => Effect.sync(() => void bank.charged--)
+          handler: () =>
+            Effect.sync(() => {
+              bank.charged++
+            }),
+          compensate: () =>
+            Effect.sync(() => {
+              bank.charged--
+            })
         })
         const prepareLeg = (leg: number) => Effect.andThen(Fanout.call(Quote, { leg }), Fanout.call(Label, { leg }))
         const askForQuotes = Effect.forEach(Arr.range(1, 40), (leg) => Fanout.call(Quote, { leg }))

@@ -24,10 +24,11 @@ export type TurnError = FanoutError.FanoutError<unknown> | RunError
 export interface ResultSource {
   readonly turn: Turn
   /**
-   * Maps the paths of the plan to the model's calls. Absent for a turn that a deploy has given up: its calls are being
-   * stopped, and end together.
+   * Maps the paths of the plan to the model's calls. Absent if a deploy has changed the tools, so that the stored turn
+   * cannot continue: its calls are being stopped, and end together.
    */
   readonly plan?: TurnPlan<Turn>
+  /** The core's record of this turn, with which it keeps the calls of later turns from racing these. */
   readonly overlap?: OverlappingTurn | undefined
   /** Returns one result for each call of `someCalls`. */
   readonly readResults: (someCalls: Turn, settled: PartialReport) => Effect.Effect<ReadonlyArray<Ai.Result>>
@@ -35,6 +36,7 @@ export interface ResultSource {
 
 interface AsyncTurnParts extends ResultSource {
   readonly number: number
+  /** Stops this turn's calls on request. */
   readonly stops: TurnStops
   /** A handle on the running fan-out. */
   readonly fanout: FollowedFanout
@@ -49,7 +51,7 @@ export class AsyncTurn {
   readonly parts: AsyncTurnParts
   /** The ids of the calls whose result the model has not read. */
   readonly unreadIds: Set<string>
-  /** The commands that the model has read as started. */
+  /** The commands that still run, and of which the model has been told that they have started. */
   readonly startedCommandIds: Set<string> = new Set()
   private readonly pathsById = new Map<string, Array<string>>()
 

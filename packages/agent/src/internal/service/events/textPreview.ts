@@ -1,8 +1,8 @@
 /**
  * Shows an HTTP response the text that the log does not have yet. `TextPreview` owns what one response has shown of that.
  *
- * A `Passed` event carries a chunk of the AI SDK's message stream. Such a chunk may *start* a block of text or
- * reasoning.
+ * A text may have a *start*: a chunk of the AI SDK's message stream that opens a block of text or reasoning. Such chunks
+ * arrive in events with the tag `Passed`.
  *
  * The writer *offers* its unstored text, and the response takes the part that it has not shown.
  *
@@ -47,8 +47,10 @@ const startsText = (draft: EventDraft | undefined, text: Prose): draft is Passed
 
 /**
  * Returns the drafts as one text, if that is all they are, and it has a start or continues a stored text. They follow
- * the event `last`, at the cursor `after`. A new text without a start is named after its first cursor, so it must be
- * stored first.
+ * the event `last`, at the cursor `after`.
+ *
+ * A new text without a start cannot be shown early: a client identifies it by the cursor of its first piece, and that
+ * piece gets a cursor only when it is stored.
  */
 export const findUnstoredText = (
   after: number,

@@ -8,7 +8,8 @@
  *   effect never happened, we list the undone one again.
  * - **Committed stays committed.** A repetition that fails or ends in doubt does not weaken a committed effect.
  *
- * A **repetition** is the same effect, made again by a later attempt.
+ * A **repetition** is the same effect, made again by a later attempt. An undone effect has the state `compensated`. An
+ * effect's `order` identifies it in its session, while its `ordinal` only numbers the commits of one attempt.
  */
 import type { Acted } from "../decision/decision.ts"
 import { firstOrdinal, isAtOrInside } from "../plan/node.ts"
@@ -79,7 +80,7 @@ export const withEffectAtStart = (ownEffects: ReadonlyArray<KnownEffect>, effect
   ]
 }
 
-/** Marks an effect that its child run may still undo after reporting it, because a call was left behind. */
+/** Marks an effect that its child run may still undo after reporting it, because a stopped call has not ended in time. */
 export const asUndoneLate = <E extends EffectFact>(effect: E): E => ({ ...effect, isUndoneLate: true })
 
 /** We index the effects, because a handler may start 100,000 child runs, and one child run may have 100,000 effects. */

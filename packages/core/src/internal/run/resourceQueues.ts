@@ -187,19 +187,21 @@ export class ResourceQueues {
 
 /**
  * The queues of a plan. A resource with a limit of its own has none. Neither has one whose calls cannot conflict,
- * unless `mayChangeResource` says that an approval may still change the resource of a call. `orderingServer` names the
- * MCP server for which a write of a turn queues, in place of its resource.
+ * unless `mayChangeResource` says that an approval may still change the resource of a call.
+ *
+ * An MCP server may lose parallel edits, so a model's writes to one server share a queue, even though they name no
+ * resource. `findMcpServer` returns that server for such a write.
  */
 export const resourceQueuesOf = (
   compiled: CompiledPlan,
   hasLimit: (resource: string) => boolean,
   mayChangeResource: boolean,
-  orderingServer?: (spec: CallSpec) => string | undefined
+  findMcpServer?: (spec: CallSpec) => string | undefined
 ): Opening["lines"] => {
   const queues = new Map<string, { resource: string; readers: Array<number>; writers: Array<number> }>()
   for (const spec of compiled.calls()) {
     const { contract, index, terms } = spec
-    const server = orderingServer?.(spec)
+    const server = findMcpServer?.(spec)
     const resource = server === undefined ? terms.resource : serverQueuePrefix + server
     if (resource === undefined || hasLimit(resource)) continue
     let queue = queues.get(resource)

@@ -1,7 +1,9 @@
 /**
  * Promises as tools. A stop aborts the signal of the promise, but the fiber that waits for the promise cannot be
- * interrupted. Only the time limit `drain` ends that wait: the attempt is then left behind. Writes at the gate
- * (`commit`), undos, probes and questions are promises too.
+ * interrupted. Only the time limit `drain` ends that wait: the attempt is then left behind.
+ *
+ * The handler's other functions use promises too: `commit` (the *gate*, which lets no write begin after a stop), undos,
+ * questions, and *probes*, which check whether a write has happened.
  */
 import * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
@@ -291,4 +293,5 @@ const answerOrThrow = (answer: Result.Result<any, Denied>): any => {
   throw refusal
 }
 
+/** For a question that is withdrawn because its handler has ended. */
 const handlerEndedError = () => new CallError({ reason: new ContractViolation({ rule: "hasEnded" }) })

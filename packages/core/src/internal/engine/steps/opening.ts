@@ -28,7 +28,8 @@ export const buildOpening = (
   request: RunRequest
 ): Opening => {
   const { caller, engine } = request
-  // `keys` and `questionIds` are the prefixes of the run's idempotency keys and of the ids of its questions
+  // `place` is the run's key in the log. `keys` and `questionIds` are the prefixes of its idempotency keys and of the
+  // ids of its questions.
   const { id, keys, place, questionIds } = identity
   const { epoch, isLimited, limits, ownAccount, outermostPlace } = context
   const { budget, concurrency, drain, timeout, undo } = limits
@@ -40,13 +41,13 @@ export const buildOpening = (
   // `isLimited`: a budget, a limit on retries or a permit can hold back one of the calls.
   const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared: isLimited }
   const startOrder = startOrderOf(compiled, context, approvals)
-  const surroundings = surroundingsOf(compiled, context, request)
+  const enclosureFields = enclosureFieldsOf(compiled, context, request)
   const withoutBudget = {
     ...names,
     ...settings,
     ...(renewedIdempotencyKeys && { renewed: renewedIdempotencyKeys }),
     ...startOrder,
-    ...surroundings
+    ...enclosureFields
   }
   // only its handler knows the costs of a child run's tools, so the log must keep what it has reserved
   const isInCallersBudget = engine.job !== undefined && caller?.live.context.account !== undefined
@@ -116,7 +117,7 @@ const findResourceQueues = (
 }
 
 /** The fields that tell what encloses the run: a session, a step or an atomic scope. */
-const surroundingsOf = (
+const enclosureFieldsOf = (
   compiled: CompiledPlan,
   context: RunContext,
   request: RunRequest

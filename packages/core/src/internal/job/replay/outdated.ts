@@ -13,7 +13,7 @@ export class OutdatedFanouts {
   private readonly outdated = new Set<string>()
 
   /** Notes that the job can give up the fan-out at this place. Returns whether it must. */
-  offer(place: string): boolean {
+  offerToGiveUp(place: string): boolean {
     this.offered.add(place)
     return this.outdated.has(place)
   }

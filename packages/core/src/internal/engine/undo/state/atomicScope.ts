@@ -12,7 +12,7 @@ export class AtomicScopeState<Live, Caller> {
   /** Includes the runs of nested scopes, in the order in which they began. */
   readonly runs: Array<Live> = []
   /** The runs whose owners do not have their results yet. */
-  readonly undeliveredRuns = new Map<Live, Latch.Latch>()
+  readonly runsAwaitedByOwner = new Map<Live, Latch.Latch>()
   /** `discarded` from the start of its undo, or as soon as a replay learns that an earlier process discarded it. */
   state: "open" | "succeeded" | "discarded" = "open"
 

@@ -31,7 +31,9 @@ import { idOf, lastBefore, nextAfter, parseCron } from "./cron.ts"
 import { reportMissedTimes } from "./entries.ts"
 
 interface Input<I> {
-  /** Makes the input of the job for a time. Use nothing but that time, because another runner may ask again. */
+  /**
+   * Makes a job's input from its scheduled time. Use nothing but that time, because another runner may call this again.
+   */
   readonly input: (time: DateTime.Zoned) => I
 }
 
@@ -41,9 +43,14 @@ interface Input<I> {
  * @since 0.14.0
  */
 export type ScheduleOptions<I> = (void extends I ? Partial<Input<I>> : Input<I>) & {
-  /** The zone of the expression, such as `"Europe/Oslo"` or `"+02:00"`, but no abbreviation. Default `"UTC"`. */
+  /**
+   * The time zone of the expression: a place such as `"Europe/Oslo"`, or an offset such as `"+02:00"`. Default `"UTC"`.
+   * Abbreviations such as `"CET"` and names such as `"Etc/GMT+2"` are refused.
+   */
   readonly timeZone?: string
-  /** Begins the id of each job. Each schedule needs its own. Default: the name of the Program. */
+  /**
+   * The first part of each job's id. Each schedule needs its own name. Default: the name of the Program.
+   */
   readonly name?: string
 }
 

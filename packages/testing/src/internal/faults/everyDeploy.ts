@@ -40,14 +40,30 @@ export interface DeploySubject<World, Old, New, A, E, RW = never, RI = never> ex
 }
 
 /**
- * Tests that new code continues the jobs of the old code. Runs a `Program` once with `from` alone, and then once for each of
- * its waits and twice for each write. There the runner shuts down, and the next one continues the job with `to`.
+ * Tests that your new code can continue the jobs of your old code. `from` and `to` each return a `Program`, an input
+ * and the Program's layer, without a runner.
  *
- * Fails with a {@link FaultError} at the first run in which the new code diverges, dies, cannot read what is stored, asks an
- * answered question in other words, or breaks the invariant. The report names the call or the parameter that differs.
+ * ```typescript
+ * const sweep = Sweep.everyDeploy({
+ *   setup: Effect.void,
+ *   from: () => ({ program: Order, input: 7, layer: OldOrderLive }),
+ *   to: () => ({ program: Order, input: 7, layer: NewOrderLive }),
+ *   invariant: (_, exit) => exit._tag === "Success"
+ * })
+ * ```
  *
- * Nothing else goes wrong in these runs, so the invariant can demand success. The sweep follows only the path that `input`,
- * `answer` and `signals` choose: sweep each path on which your jobs wait.
+ * The sweep runs the job once with `from` alone, and then once for each of its waits and twice for each write. At that
+ * point the runner shuts down, and the next runner continues the job with `to`. Nothing else goes wrong in these runs,
+ * so the invariant can demand success.
+ *
+ * ## Failures and limits
+ *
+ * Fails with a {@link FaultError} at the first run in which the new code diverges, dies, cannot read what is stored,
+ * asks an answered question in other words, or breaks the invariant. The report names the call or the parameter that
+ * differs.
+ *
+ * The sweep follows only the path that `input`, `answer` and `signals` choose, so sweep each path on which your jobs
+ * wait.
  *
  * @category Sweeps
  * @since 0.14.0

@@ -2,7 +2,7 @@
 import { PgClient } from "@effect/sql-pg"
 import { SqliteClient } from "@effect/sql-sqlite-node"
 import { assert, it } from "@effect/vitest"
-import { Session, Signal } from "@toolscope/core"
+import { Inbox, Session, Signal } from "@toolscope/core"
 import { Cause, Effect, Fiber, Latch, Layer, Logger, Redacted, Schema } from "effect"
 import { SqlClient } from "effect/sql"
 import { afterAll } from "vitest"
@@ -278,7 +278,7 @@ it.live("says why a transaction cannot store the request", () => {
   }).pipe(withShop(Runner.postgres(url), onPostgres(url), []))
 })
 
-it.live("refuses an answer, a denial and a stop in a transaction, so that a rollback leaves the job as it was", () => {
+it.live("refuses each decision about a job in a transaction, so that a rollback leaves the job as it was", () => {
   const { live, payers } = makeCheckout()
   return Effect.gen(function* () {
     const [sql, { log }] = [yield* SqlClient.SqlClient, yield* Runner.Runner]
@@ -289,7 +289,10 @@ it.live("refuses an answer, a denial and a stop in a transaction, so that a roll
       ["an answer", Session.answer(log, "order-1", question, true)],
       ["a denial", Session.deny(log, "order-1", question)],
       ["a stop", Session.stop(log, "order-1")],
-      ["a stop", Checkout.stop("order-1")]
+      ["a stop", Checkout.stop("order-1")],
+      ["a retry", Session.retry(log, "order-1")],
+      ["a retry", Inbox.retry(log, question)],
+      ["the closing of an entry", Inbox.close(log, question, "happened")]
     ]
     for (const [what, call] of calls)
       assert.strictEqual(
@@ -298,7 +301,7 @@ it.live("refuses an answer, a denial and a stop in a transaction, so that a roll
       )
     assert.strictEqual((yield* Checkout.status("order-1"))?._tag, "AwaitsAnswer")
 
-    yield* Effect.andThen(sql.withTransaction(sql`SELECT 1`), Session.answer(log, "order-1", question, true))
+    yield* sql.withTransaction(sql.afterCommit(Effect.orDie(Session.answer(log, "order-1", question, true))))
     yield* Checkout.runToEnd("order-1", order)
     assert.deepStrictEqual(payers, ["ada"])
   }).pipe(onRunner(live), Effect.provide(SqliteClient.layer({ filename: ":memory:" })))

@@ -28,13 +28,18 @@ import { findRequest, isUnfinished, readJob, type StoredJob } from "./storedJob.
 
 const pollMillis = 500
 
+/** A person may need hours, and a parent may have many children. */
+const pollMillisForPerson = 5_000
+
 /** What the log says of an unfinished job that waits, or has waited, for children. */
 interface Ancestor {
   readonly parents: ReadonlyArray<string>
   readonly awaitedChildren: ReadonlySet<string>
   readonly isStopping: boolean
-  /** Whether a runner continues it by itself. A job that has diverged or died needs a person. */
-  readonly canRun: boolean
+  /** Whether a runner continues it. */
+  readonly isProgram: boolean
+  /** Whether it waits for an operator, as a job does that has diverged or died. */
+  readonly needsPerson: boolean
   /** Whether a process has its session open. */
   readonly isRunning: boolean
   /** Whether its log ends with a wait. A busy job stores none, and neither may one that a deploy has cut off. */
@@ -63,7 +68,8 @@ const readAncestor = Effect.fnUntraced(function* (
     parents: listParentIds(job),
     awaitedChildren: new Set(findAwaitedNow(id, ticks, mail, records).children),
     isStopping: mail.some(isStopMark),
-    canRun: findRequest(job) !== undefined && findWaitAfterFailure(records, ticks)?.for !== "operator",
+    isProgram: findRequest(job) !== undefined,
+    needsPerson: findWaitAfterFailure(records, ticks)?.for === "operator",
     isRunning: job.isTaken === true,
     isWaiting: presentWait !== undefined,
     dueAt: presentWait === undefined ? findFirstSleepEnd(ticks) : (presentWait.wakeAt ?? Infinity),
@@ -81,9 +87,10 @@ export const makeAncestors = (log: SqlLog.SqlLog): Effect.Effect<Ancestors> =>
 
 /**
  * - `comes`: the parent has yet to run, or has given its child up and is about to stop it.
- * - `mayNeverCome`: the parent cannot run, or may itself be waiting for this child, as in a finalizer or beside other work.
+ * - `needsPerson`: the parent is stuck, and an operator has been told. They will fix it, stop it, or give it up.
+ * - `mayNeverCome`: the parent is no Program, or may itself be waiting for this child, as in a finalizer or beside other work.
  */
-type PendingDecision = "comes" | "mayNeverCome"
+type PendingDecision = "comes" | "needsPerson" | "mayNeverCome"
 
 /** Returns `undefined` if the parent has nothing to decide about this child. */
 const findPendingDecision = (parent: Ancestor, child: string, now: number): PendingDecision | undefined => {
@@ -92,8 +99,13 @@ const findPendingDecision = (parent: Ancestor, child: string, now: number): Pend
   const hasKeptChild = awaitsChild && parent.lastSleep.hasWorkAfterIt
   const isReactingToSleep = parent.lastSleep.hasEnded && !hasKeptChild
   if (parent.dueAt > now && !isReactingToSleep) return undefined
+  if (!parent.isProgram) return "mayNeverCome"
+  if (parent.needsPerson) {
+    const hasYetToDecide = parent.dueAt <= now || !parent.lastSleep.hasWorkAfterIt
+    return hasYetToDecide && !parent.isRunning ? "needsPerson" : "mayNeverCome"
+  }
   const isAboutToStopChild = parent.isRunning && !awaitsChild
-  return parent.canRun && (parent.isWaiting || isAboutToStopChild) ? "comes" : "mayNeverCome"
+  return parent.isWaiting || isAboutToStopChild ? "comes" : "mayNeverCome"
 }
 
 const listPendingDecisions = Effect.fnUntraced(function* (
@@ -126,11 +138,14 @@ export const letOverdueParentsGoFirst = Effect.fnUntraced(function* (
   let decisions = yield* listPendingDecisions(ancestors, job)
   if (decisions.length === 0) return false
   const { cluster, lease, log } = yield* Runner
-  const pause = Context.get(cluster, RunnerPlaces).lendDuring(withRealSleeps(Effect.sleep(pollMillis)))
-  let patienceMillis = 2 * Duration.toMillis(lease)
+  const places = Context.get(cluster, RunnerPlaces)
+  const maxPatienceMillis = 2 * Duration.toMillis(lease)
+  let patienceMillis = maxPatienceMillis
   while (decisions.length > 0 && patienceMillis > 0) {
-    yield* pause
-    if (!decisions.includes("comes")) patienceMillis -= pollMillis
+    const awaitsPerson = decisions.includes("needsPerson")
+    yield* places.lendDuring(withRealSleeps(Effect.sleep(awaitsPerson ? pollMillisForPerson : pollMillis)))
+    if (awaitsPerson) patienceMillis = maxPatienceMillis
+    else if (!decisions.includes("comes")) patienceMillis -= pollMillis
     const child = yield* readJob(log, job.id)
     if (child.mail.some(isStopMark) || !isUnfinished(child)) break
     decisions = yield* listPendingDecisions(ancestors, child)

@@ -1,6 +1,7 @@
 /** A job waits with the Programs that it runs, and stops those that it gives up. */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, Plan, Session, Signal, Tool } from "@toolscope/core"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -327,6 +328,33 @@ describe.concurrent("a child is stopped", () => {
           yield* assertCardIsStopped(charges)
         }).pipe(onRunner(live, file))
       }),
+    120_000
+  )
+
+  it.live(
+    "by an overdue parent that a bad deploy holds up for more than two leases",
+    () => {
+      let isChanged = false
+      const { charges, live } = makeShop((input, id) =>
+        isChanged
+          ? Cancelled.await
+          : Effect.timeoutOrElse(pay(input, id), { duration: "10 seconds", orElse: () => Effect.succeed("invoice") })
+      )
+      const withShortLease = Layer.effect(
+        Runner.Runner,
+        Effect.map(Effect.service(Runner.Runner), (runner) => ({ ...runner, lease: Duration.seconds(1) }))
+      )
+      return Effect.gen(function* () {
+        yield* Effect.andThen(awaitLink, awaitQuestionOfCard)
+        isChanged = true
+        yield* awaitStatus(Order, "order", "AwaitsOperator")
+        yield* Effect.andThen(approve("order/card"), Effect.sleep("8 seconds"))
+        assert.deepStrictEqual(charges, [])
+        isChanged = false
+        assert.strictEqual(yield* Order.runToEnd("order", "ask"), "invoice")
+        yield* assertCardIsStopped(charges)
+      }).pipe(onRunner(Layer.provide(live, withShortLease)))
+    },
     120_000
   )
 

@@ -54,7 +54,7 @@ const makeInputCodec = <I, A, E>(runner: Runner["Service"], { messages }: Defini
     }),
   decode: (text: string): Effect.Effect<I> =>
     Effect.catch(Effect.provideService(messages.request.decode(id, text), Runner, runner), (cause) => {
-      const why = `the input of its present round no longer fits the schema input, so mend that schema, or pass a new input to adopt: ${cause.message}`
+      const why = `the input of its present round no longer fits the schema input, so fix that schema, or pass a new input to adopt: ${cause.message}`
       return Effect.die(new Error(why, { cause }))
     })
 })

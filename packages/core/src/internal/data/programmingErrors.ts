@@ -37,9 +37,18 @@ const queryOfInvalidUrl = /(parse URL from [^\s?]*\?)\S+/g
 export const withoutQuotedSecrets = (text: string): string =>
   withoutUrlSecrets(text).replace(invalidHeaderValue, "<redacted>").replace(queryOfInvalidUrl, "$1<redacted>")
 
+const queryOfUrl = /(https?:\/\/[^\s?"]{1,2048}\?)[^\s")]+/g
+
+/** Masks the query of every URL too. Use it for a log or an alert, where a URL is that of a failed request, and may hold a key. */
+export const withoutSecretsOrQueries = (text: string): string =>
+  withoutQuotedSecrets(text).replace(queryOfUrl, "$1<redacted>")
+
 /** A copy for a logger, with only the masked message and stack. The `cause` may be a whole request with its credentials. */
 export const toLoggableError = ({ message, name, stack }: Partial<Error>): Error =>
-  Object.assign(new Error(withoutQuotedSecrets(String(message))), { name, stack: withoutQuotedSecrets(String(stack)) })
+  Object.assign(new Error(withoutSecretsOrQueries(String(message))), {
+    name,
+    stack: withoutSecretsOrQueries(String(stack))
+  })
 
 const isInApplication = (frame: string): boolean => /:\d+:\d+/.test(frame) && !/node_modules|\bnode:/.test(frame)
 

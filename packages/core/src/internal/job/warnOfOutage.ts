@@ -23,7 +23,7 @@ const readAdvice = ". To go on without it, put Effect.timeout around the call or
 
 const describeWait = ({ needsPerson, onlyReads, why }: WriteWait): string =>
   needsPerson
-    ? `a job waits for an operator: ${why}. Mend the cause, and run the job again`
+    ? `a job waits for an operator: ${why}. Fix the cause, and run the job again`
     : `a job waits, and tries again: ${why}${onlyReads === true ? readAdvice : ""}`
 
 export const warnOfOutage = ({ context, engine }: LiveRun, wait: WriteWait): void => {

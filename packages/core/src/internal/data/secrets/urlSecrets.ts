@@ -22,10 +22,13 @@ export const withoutUrlSecrets = (text: string): string => {
 }
 
 /** Tracers and loggers print an error with its causes. If that would show a secret, they get the masked text instead. */
-export const maskCause = (cause: Cause.Cause<unknown>): Cause.Cause<unknown> => {
+export const maskCause = (
+  cause: Cause.Cause<unknown>,
+  mask: (text: string) => string = withoutUrlSecrets
+): Cause.Cause<unknown> => {
   try {
     const text = Cause.pretty(cause)
-    const masked = withoutUrlSecrets(text)
+    const masked = mask(text)
     return masked === text ? cause : Cause.fail(masked)
   } catch {
     // The error throws when it is read, so no tracer or logger can print it either.

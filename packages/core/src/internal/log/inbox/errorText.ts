@@ -4,7 +4,7 @@ import * as Result from "effect/Result"
 import { findDeepestError } from "../../data/causes.ts"
 import { describeCodes, listCauses, readStatus } from "../../data/clients/clientShapes.ts"
 import { describeError, errorMessageOf, readStringField } from "../../data/json/json.ts"
-import { withoutQuotedSecrets } from "../../data/programmingErrors.ts"
+import { withoutSecretsOrQueries } from "../../data/programmingErrors.ts"
 import { withoutUrlSecrets } from "../../data/secrets/urlSecrets.ts"
 
 /** An error of the application often wraps that of its client. The getters of either may throw. */
@@ -27,17 +27,14 @@ export const describeErrorForEntry = (error: unknown): string => {
   return `${describeError(error)} (${codes.join(", ")})`
 }
 
-/** The message of a cause is a library's, so a URL in it is that of a request, whose query may hold a key. */
-const queryOfUrl = /(https?:\/\/[^\s?"]{1,2048}\?)[^\s")]+/g
-
 /**
  * Adds the error with which it all began to the description of `error`, and masks the secrets in both. Only that cause
- * may say what to mend, as in "fetch failed (cause: Error: getaddrinfo ENOTFOUND raets.example)".
+ * may say what to fix, as in "fetch failed (cause: Error: getaddrinfo ENOTFOUND raets.example)".
  */
 export const withDeepestCause = (description: string, error: unknown): string => {
   const deepest = findDeepestError(error)
-  if (deepest === undefined || deepest === error) return withoutQuotedSecrets(description)
-  const cause = describeErrorForEntry(deepest).replace(queryOfUrl, "$1<redacted>")
+  if (deepest === undefined || deepest === error) return withoutSecretsOrQueries(description)
+  const cause = describeErrorForEntry(deepest)
   const isDescribed = description.includes(errorMessageOf(deepest) ?? cause)
-  return withoutQuotedSecrets(isDescribed ? description : `${description} (cause: ${cause})`)
+  return withoutSecretsOrQueries(isDescribed ? description : `${description} (cause: ${cause})`)
 }

@@ -18,7 +18,7 @@ it.live.each(databases)("a runner on %s reads none of them", ([, newLocation]) =
 )
 
 it.live("nor does a client", () =>
-  Effect.map(Echo.start("job", "hello"), assert.isTrue).pipe(
+  Effect.map(Echo.start("job", "hello"), (hasBegun) => assert.isTrue(hasBegun)).pipe(
     Effect.provide(runnerAt(postgres.newDatabase(), { clientOnly: true }))
   )
 )

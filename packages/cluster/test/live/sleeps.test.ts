@@ -75,7 +75,10 @@ describe.concurrent("a long sleep", () => {
         const wakeUps: Array<string> = []
         const clock = yield* Clock.Clock
         const ahead = () => clock.currentTimeMillisUnsafe() + 3_600_000
-        const fastClock = { ...clock, currentTimeMillisUnsafe: ahead, currentTimeMillis: Effect.sync(ahead) }
+        const fastClock = Object.assign(Object.create(clock) as Clock.Clock, {
+          currentTimeMillisUnsafe: ahead,
+          currentTimeMillis: Effect.sync(ahead)
+        })
         yield* makeRounds({
           log,
           keeper: keeperOf("Remind"),

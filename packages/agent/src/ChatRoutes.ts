@@ -14,7 +14,7 @@
  * | `PATCH /ID`, `DELETE /ID` | sets the `title` of the chat; deletes it |
  * | `GET /ID/allowances` | lists the tools that the user has allowed for the whole chat |
  * | `POST /ID/revoke` | takes `{ tool }`, and ends that allowance |
- * | `POST /ID/stop` | stops the chat, and with `?keepBackground=true` spares its background calls. A client that only aborts its request stops nothing |
+ * | `POST /ID/stop` | stops the chat, and with `?keepBackground=true` spares its background calls. With `?message=ID`, once or more, it gives 409 unless the present reply is, or answers, one of those messages. A client that only aborts its request stops nothing |
  * | `POST /ID/stop-call` | takes `{ call, reason? }`, stops the tool call with that id, and returns `{ stopped }` |
  *
  * @category Serve chats
@@ -89,7 +89,8 @@ const makeRoutesLayer = <E, R>(protocol: () => Protocol, options: Options<E, R>)
  * read yet. An answer may end before its first word. Its `metadata.end` then says how it ended, and if it failed, `resume` delivers the error again.
  *
  * If the user writes while the agent works, the browser may have two responses open, and `status` becomes `"ready"` when the earlier
- * one ends. To know whether the agent is busy, also count the pending promises of `sendMessage`.
+ * one ends. To know whether the agent is busy, also count the pending promises of `sendMessage`. Each waiting message keeps its response
+ * open, and over HTTP/1.1 a browser has only six connections. So close further responses, or a stop cannot get through.
  *
  * @example
  * ```ts

@@ -88,11 +88,11 @@ describe.each(viewports)("at a width of $width", { timeout: 120_000 }, (viewport
     const { bank, button, look, page, proxy, shows } = await openWithApproval()
     proxy.isDown = true
     await button("Approve").click()
-    await shows(states, ["done", "done", "not sent"])
+    await shows(states, ["done", "done", "not confirmed"])
     await button("Stop").click()
     await shows("[role=status]", ["Reconnecting… Your Stop is not sent yet."])
     await look("unsent-stop")
-    expect(await button("Approve").isDisabled()).toBe(true)
+    await shows(states, ["done", "done", "not confirmed"])
     proxy.isDown = false
     await shows(states, ["done", "done", "withdrawn"])
     await shows("button", ["Send", "Regenerate"])
@@ -106,7 +106,7 @@ describe.each(viewports)("at a width of $width", { timeout: 120_000 }, (viewport
     const { bank, button, page, proxy, shows } = await openWithApproval()
     proxy.isDown = true
     await button("Approve").click()
-    await shows(states, ["done", "done", "not sent"])
+    await shows(states, ["done", "done", "not confirmed"])
     for (const chat of ["other", "club"]) {
       await page.evaluate(`location.hash = "${chat}"`)
       await page.waitForTimeout(300)
@@ -114,7 +114,7 @@ describe.each(viewports)("at a width of $width", { timeout: 120_000 }, (viewport
     }
     await button("Stop").click()
     // the approval, if anything still sends it, arrives first
-    await page.route("**/stop", (route) => page.waitForTimeout(2_000).then(() => route.continue()))
+    await page.route("**/stop?*", (route) => page.waitForTimeout(2_000).then(() => route.continue()))
     proxy.isDown = false
     await shows(states, ["done", "done", "withdrawn"])
     expect(bank.paid).toEqual([])
@@ -143,7 +143,7 @@ describe.each(viewports)("at a width of $width", { timeout: 120_000 }, (viewport
     await say("hello")
     await shows(".user small", ["not sent"])
     await button("Approve").click()
-    await shows(states, ["done", "done", "not sent"])
+    await shows(states, ["done", "done", "not confirmed"])
     await page.reload()
     await shows(".user", ["hellonot sent"])
     await look("reloaded-offline")

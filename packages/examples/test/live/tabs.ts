@@ -19,8 +19,12 @@ export const states = ".call header span"
 
 const patiently = { timeout: 20_000 }
 
-/** A payment ends once `bank.answers` has. */
-export const serveClub = async (log = ":memory:", bank = { paid: [] as Array<number>, answers: Promise.resolve() }) => {
+/** A payment ends once `bank.answers` has. `timeout` limits each call. */
+export const serveClub = async (
+  log = ":memory:",
+  bank = { paid: [] as Array<number>, answers: Promise.resolve() },
+  timeout?: number
+) => {
   const chats = await createChats({
     model: modelOf(null),
     tools: {
@@ -34,6 +38,7 @@ export const serveClub = async (log = ":memory:", bank = { paid: [] as Array<num
       search
     },
     contracts: { invoices: "readOnly", balance: "readOnly", search: "readOnly" },
+    ...(timeout !== undefined && { fanout: { timeout } }),
     log,
     user: () => ({ id: "ada" })
   })

@@ -47,7 +47,7 @@ describe.each(viewports)("at a width of $width", { timeout: 120_000 }, (viewport
     expect(paid).toEqual([120])
   })
 
-  it("marks messages and an approval as not sent while offline, and then sends each once", async () => {
+  it("marks messages as not sent and an approval as not confirmed while offline, and then sends each once", async () => {
     const { button, look, page, paid, say, shows } = await open()
     await button("Send").waitFor()
     await page.context().setOffline(true)
@@ -63,7 +63,7 @@ describe.each(viewports)("at a width of $width", { timeout: 120_000 }, (viewport
 
     await page.context().setOffline(true)
     await button("Approve").click()
-    await shows(states, ["done", "done", "not sent"])
+    await shows(states, ["done", "done", "not confirmed"])
     await look("unsent-approval")
     await page.context().setOffline(false)
     await page.getByText("The hall is paid.").waitFor()

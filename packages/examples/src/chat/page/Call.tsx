@@ -32,7 +32,8 @@ const labels = {
 
 interface Props {
   readonly part: ToolUIPart | DynamicToolUIPart
-  readonly isUnsent: boolean
+  /** The server may or may not have the decision: a lost response looks like a lost request. */
+  readonly isUnconfirmed: boolean
   /** The Stop will withdraw the approval. */
   readonly isStopUnsent: boolean
   readonly reply: (approval: { readonly id: string; readonly approved: boolean }) => void
@@ -63,9 +64,9 @@ export const withLateResult = (part: Props["part"], messages: ReadonlyArray<UIMe
 const isRepeat = ({ state, toolMetadata }: Props["part"]): boolean =>
   state === "output-available" && toolMetadata?.["repeated"] === true
 
-const labelOf = (part: Props["part"], isUnsent: boolean): string => {
+const labelOf = (part: Props["part"], isUnconfirmed: boolean): string => {
   const { approval, state, toolMetadata } = part
-  if (state === "approval-responded" && isUnsent) return "not sent"
+  if (state === "approval-responded" && isUnconfirmed) return "not confirmed"
   if (state === "approval-responded" && !approval.approved) return "denied"
   if (isRepeat(part)) return "not run again"
   if (state !== "output-error") return labels[state]
@@ -73,11 +74,11 @@ const labelOf = (part: Props["part"], isUnsent: boolean): string => {
   return toolMetadata?.["withdrawn"] === true ? "withdrawn" : String(toolMetadata?.["outcome"]).toLowerCase()
 }
 
-export const Call = ({ isStopUnsent, isUnsent, part, reply, skip }: Props) => (
+export const Call = ({ isStopUnsent, isUnconfirmed, part, reply, skip }: Props) => (
   <section className={`call ${isRepeat(part) ? "repeat" : part.state}`}>
     <header>
       <b>{getToolName(part)}</b>
-      <span>{labelOf(part, isUnsent)}</span>
+      <span>{labelOf(part, isUnconfirmed)}</span>
     </header>
     {part.input !== undefined && <Value value={part.input} />}
     {part.state === "output-available" && (

@@ -55,10 +55,12 @@ const Chat = ({ id, messages: history }: Stored) => {
     accepted,
     isOffline: cannotSend,
     refused,
+    takenBack,
     unsent
   } = useSyncExternalStore(outbox.subscribe, () => outbox.state)
   const chat = useChat({ id, messages: history, transport: outbox.transport })
-  const messages = withInputs(chat.messages, [...accepted, ...unsent])
+  const unconfirmed = [...takenBack, ...unsent]
+  const messages = withInputs(chat.messages, [...accepted, ...unconfirmed])
   const [text, setText] = useState("")
   const [notice, setNotice] = useState<string>()
   const scroller = useRef<HTMLDivElement>(null)
@@ -75,7 +77,7 @@ const Chat = ({ id, messages: history }: Stored) => {
   const isBusy =
     isOffline || isStreaming || openRequests + unsent.length > 0 || accepted.some(({ approval }) => approval)
   const activity = unsent.length > 0 ? "Sending…" : "Working…"
-  const isStopUnsent = unsent.some(({ url }) => url.endsWith("/stop"))
+  const isStopUnsent = unsent.some(({ isStop }) => isStop)
   // the next history lacks a message that the server has refused, so hand its text back
   useEffect(() => {
     const part = refused?.input.message?.parts[0]
@@ -103,7 +105,7 @@ const Chat = ({ id, messages: history }: Stored) => {
                   <Call
                     key={key}
                     part={withLateResult(part, messages)}
-                    isUnsent={unsent.some(
+                    isUnconfirmed={unconfirmed.some(
                       ({ approval }) => approval !== undefined && approval.id === part.approval?.id
                     )}
                     isStopUnsent={isStopUnsent}
@@ -142,13 +144,14 @@ const Chat = ({ id, messages: history }: Stored) => {
           onChange={({ target }) => setText(target.value)}
         />
         <button>Send</button>
-        {/* one button takes the other's place, so the second click of a double click must not count */}
+        {/* one button takes the other's place, so a double click must not count twice. The keys keep the focus from passing on */}
         {isBusy ? (
-          <button type="button" onClick={({ detail }) => detail < 2 && outbox.stop()}>
+          <button key="stop" type="button" onClick={({ detail }) => detail < 2 && outbox.stop(messages)}>
             Stop
           </button>
         ) : (
           <button
+            key="regenerate"
             type="button"
             disabled={messages.length === 0}
             onClick={({ detail }) =>

@@ -7,7 +7,8 @@ import { pause, reach, routeOf } from "./server"
 
 export interface Input {
   readonly url: string
-  readonly body: object
+  readonly body: { readonly message?: UIMessage; readonly call?: string }
+  readonly isStop?: boolean
   readonly message?: UIMessage
   readonly approval?: { readonly id: string; readonly approved: boolean }
 }
@@ -16,10 +17,15 @@ interface State {
   readonly unsent: ReadonlyArray<Input>
   /** The server has these, but the page's messages may not show them yet. */
   readonly accepted: ReadonlyArray<Input>
+  /** The approvals that a Stop has taken back. The server may have them all the same, which only its history can tell. */
+  readonly takenBack: ReadonlyArray<Input>
   readonly isOffline: boolean
   /** The last input, if the server has refused it. */
   readonly refused?: { readonly input: Input; readonly why: string } | undefined
 }
+
+/** A browser opens only six connections to a server over HTTP/1.1, and a Stop needs one of them. */
+const maxOpenResponses = 2
 
 const withApproval = (message: UIMessage, approval: NonNullable<Input["approval"]>): UIMessage => ({
   ...message,
@@ -55,11 +61,16 @@ export class Outbox {
   /** The messages for whose response `useChat` waits. */
   private readonly waiting = new Map<Input, PromiseWithResolvers<Response>>()
   private isSending = false
+  private openResponses = 0
 
   private constructor(chat: string) {
     this.chat = chat
     const unsent = JSON.parse(sessionStorage.getItem(`outbox ${chat}`) ?? "[]") as Array<Input>
-    this.state = { unsent, accepted: [], isOffline: false }
+    this.state = { unsent, accepted: [], takenBack: [], isOffline: false }
+    // closing the tab deletes its session storage
+    addEventListener("beforeunload", (event) => {
+      if (this.state.unsent.length > 0) event.preventDefault()
+    })
     void this.sendAll()
   }
 
@@ -90,10 +101,20 @@ export class Outbox {
     this.queue([{ url: "/api/chat", body, approval }, ...this.state.unsent])
   }
 
-  /** Takes back the approvals that have not gone out. */
-  stop(): void {
-    const kept = this.state.unsent.filter(({ approval }) => approval?.approved !== true)
-    this.queue([...kept, { url: routeOf(this.chat, "stop"), body: {} }])
+  /**
+   * Stops the last answer among the `shown` messages, and those that are yet to come for the messages after it. The Stop
+   * names them, because it may arrive much later. It also takes back the approvals that are not confirmed.
+   */
+  stop(shown: ReadonlyArray<UIMessage>): void {
+    const { takenBack, unsent } = this.state
+    const approvals = unsent.filter(({ approval }) => approval?.approved === true)
+    const lastAnswer = shown.findLastIndex(({ role }) => role === "assistant")
+    // after a reload without a server, only an unsent approval knows its answer
+    const meant = [...shown.slice(Math.max(0, lastAnswer)), ...approvals.map(({ body }) => body.message!)]
+    const query = meant.map(({ id }) => encodeURIComponent(id)).join("&message=")
+    const stop = { url: routeOf(this.chat, `stop?message=${query}`), body: {}, isStop: true }
+    this.update({ takenBack: [...takenBack, ...approvals] })
+    this.queue([...unsent.filter((input) => !approvals.includes(input)), stop])
   }
 
   skip(call: string): void {
@@ -105,7 +126,8 @@ export class Outbox {
     const open = history.flatMap(({ parts }) =>
       parts.flatMap((part) => (isToolUIPart(part) && part.state === "approval-requested" ? part.approval.id : []))
     )
-    this.update({ accepted: this.state.accepted.filter(({ approval }) => open.includes(approval?.id ?? "")) })
+    const accepted = this.state.accepted.filter(({ approval }) => open.includes(approval?.id ?? ""))
+    this.update({ accepted, takenBack: [] })
   }
 
   private update(change: Partial<State>): void {
@@ -148,7 +170,20 @@ export class Outbox {
     const result = why === undefined ? { accepted: [...accepted, input] } : { refused: { input, why } }
     this.update({ ...result, unsent: unsent.filter((other) => other !== input), isOffline: false })
     if (why !== undefined) waiting?.reject(new Error(why))
-    else if (waiting !== undefined) waiting.resolve(response)
+    else if (waiting !== undefined) waiting.resolve(this.followIfRoom(response))
     else await response.body?.cancel()
+  }
+
+  /** The response to a message stays open while that message waits. If too many do, the next history brings its answer. */
+  private followIfRoom({ body }: Response): Response {
+    if (this.openResponses === maxOpenResponses) {
+      void body!.cancel()
+      return new Response("")
+    }
+    const { readable, writable } = new TransformStream()
+    const onEnd = () => void this.openResponses--
+    this.openResponses++
+    body!.pipeTo(writable).then(onEnd, onEnd)
+    return new Response(readable)
   }
 }

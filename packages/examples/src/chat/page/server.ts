@@ -16,7 +16,7 @@ export const isUnreachable = (error: unknown): boolean =>
 
 export const loadHistory = async (chat: string): Promise<Array<UIMessage>> => {
   const response = await reach(routeOf(chat, "messages"))
-  if (!response.ok) throw new Error(await response.text())
+  if (!response.ok) throw new Error((await response.text()) || `The chat cannot be loaded: status ${response.status}`)
   return (await response.json()) as Array<UIMessage>
 }
 

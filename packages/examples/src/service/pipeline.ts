@@ -11,7 +11,10 @@ import { SqlError } from "effect/sql/SqlError"
 import { CurrentUser } from "./api.ts"
 import { Mail, MailError, Mailer } from "./mailer.ts"
 
-class NotRefundable extends Schema.TaggedError<NotRefundable>()("NotRefundable", {}) {}
+class NotRefundable extends Schema.TaggedError<NotRefundable>()("NotRefundable", {
+  order: Schema.Int,
+  euros: Schema.Int
+}) {}
 
 const refund = Effect.fn(function* (order: number, euros: number) {
   const [sql, user] = [yield* SqlClient, yield* CurrentUser]
@@ -22,7 +25,7 @@ const refund = Effect.fn(function* (order: number, euros: number) {
   // a reviewer may have changed the amount, but never beyond the price
   const [found] = yield* sql`UPDATE orders SET refunded = 1
     WHERE id = ${order} AND customer = ${user.id} AND refunded = 0 AND ${euros} BETWEEN 1 AND euros RETURNING id`
-  if (found === undefined) return yield* new NotRefundable()
+  if (found === undefined) return yield* new NotRefundable({ order, euros })
   yield* sql`UPDATE customers SET credit = credit + ${euros} WHERE id = ${user.id}`
   yield* sql`INSERT INTO refunds VALUES (${requestId}, ${euros})`
   return euros

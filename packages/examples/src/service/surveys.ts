@@ -25,6 +25,10 @@ const askForRating = Effect.fn(function* ({ customer, id }: typeof TicketRow.Typ
   return yield* Effect.timeoutOrElse(Rated.await, { duration: "20 hours", orElse: () => Effect.succeed(null) })
 }, Effect.orDie)
 
+/** An operator may stop one survey. If that failed the nightly job, all other surveys would be stopped with it. */
+const ratingOf = (ticket: typeof TicketRow.Type) =>
+  Survey.run(surveyOf(ticket.id), ticket).pipe(Effect.catchTag("ProgramError", () => Effect.succeed(null)))
+
 /** Its input is the end of the day, in milliseconds since 1970. */
 const Nightly = Program.make("Nightly", { input: Schema.Int })
 
@@ -35,9 +39,7 @@ const surveyDay = Effect.fn(function* (end: number) {
     WHERE opened >= ${end - 86_400_000} AND opened < ${end} AND state <> 'cancelled' ORDER BY id`
   const tickets = yield* Session.step("tickets", Effect.orDie(rows), { success: Schema.Array(TicketRow) })
   // oxlint-disable-next-line toolscope/no-unbounded-fan-out -- `Survey` has the limit, and a child that waits must not hold back the next
-  const stars = yield* Effect.forEach(tickets, (ticket) => Survey.run(surveyOf(ticket.id), ticket), {
-    concurrency: "unbounded"
-  })
+  const stars = yield* Effect.forEach(tickets, ratingOf, { concurrency: "unbounded" })
   if (stars.length > 0) yield* Effect.log(`ratings of the day: ${JSON.stringify(stars)}`)
 }, Effect.orDie)
 

@@ -2,7 +2,7 @@
 import * as PgClient from "@effect/sql-pg/PgClient"
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import { assert, it } from "@effect/vitest"
-import { Inbox } from "@toolscope/core"
+import { Inbox, Session } from "@toolscope/core"
 import { PostgresLog, SqliteLog } from "@toolscope/durable"
 import { Context, Effect, Fiber, Layer, Redacted, Schedule } from "effect"
 import { spawn } from "node:child_process"
@@ -123,7 +123,15 @@ const openDesk = Effect.fnUntraced(function* (euros: number) {
   yield* sql`INSERT INTO reviewers VALUES ('reviewer')`
   yield* sql`INSERT INTO orders VALUES (17, 'ada', ${euros}, 0)`
   const credits = Effect.map(sql`SELECT credit FROM customers ORDER BY id`.values, String)
-  return { credits, first, log: yield* SqliteLog.make(filename), restart: start(filename, url), services, sql }
+  return {
+    credits,
+    first,
+    log: yield* SqliteLog.make(filename),
+    restart: start(filename, url),
+    services,
+    sql,
+    startWith: (more: object) => start(filename, url, more)
+  }
 })
 
 it.live(
@@ -223,6 +231,23 @@ for (const [euros, credit] of [
       assert.strictEqual(yield* credits, `${credit},0,0`)
     })
   )
+
+it.live("the nightly job survives a survey that an operator stops, and so do the other surveys", () =>
+  Effect.gen(function* () {
+    const { first, log, services, sql, startWith } = yield* openDesk(40)
+    yield* first.killAndWait
+    yield* sql`INSERT INTO customers VALUES ('ratings', 'w', 0)`
+    for (const id of ["ada:t1", "ada:t2", "ada:t3"])
+      yield* sql`INSERT INTO tickets VALUES (${id}, 'ada', 'Hello', ${Date.now() - 60_000}, 'accepted')`
+    const nightly = yield* startWith({ SURVEYS_AT: "*/5 * * * * *" })
+    yield* waitUntil(Effect.void, () => services.asked.length === 3)
+    assert.isTrue(yield* Session.stop(log, "ada:t2/survey"))
+    yield* waitUntil(Effect.orDie(Session.status(log, "ada:t2/survey")), (status) => status === "interrupted")
+    yield* nightly.send("POST", "/ratings/ada/t1", "w", { event: "1", stars: 5 })
+    yield* nightly.send("POST", "/ratings/ada/t3", "w", { event: "3", stars: 3 })
+    assert.strictEqual(yield* nightly.findPrinted(/ratings of the day: (\S+)/), "[5,null,3]")
+  })
+)
 
 it.live("two desks on PostgreSQL run a customer's tickets in turn, stream their progress, and survey each once", () =>
   Effect.gen(function* () {

@@ -1,5 +1,5 @@
 /**
- * Tells everybody why a job has died, in the same words: its status, its alert, the error of `run`, and the log.
+ * Tells everybody why a job has died: its status, its alert, the error of `run`, and the log.
  * The log also gets the stack, which names the line of the user's code:
  *
  * ```text
@@ -8,23 +8,41 @@
  *     at greetCustomer (letter.ts:12:18)
  * ```
  */
+import { type CallError, isCallError } from "@toolscope/core/CallError"
+import { FanoutError } from "@toolscope/core/FanoutError"
 import { findDeepestError, toLoggableError, warnOnce } from "@toolscope/core/internal/shared/mistakes"
-import { type FailedWrite, findFailedWrite } from "@toolscope/core/internal/shared/runners"
+import {
+  describeErrorForEntry,
+  type FailedWrite,
+  findFailedWrite,
+  withDeepestCause
+} from "@toolscope/core/internal/shared/runners"
 import type { LogError } from "@toolscope/core/Log"
+import type { CallReport } from "@toolscope/core/Report"
 import * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { Runner } from "../Runner.ts"
 
-/** Logs the defect once. `description` says what has happened. Returns it with the command that a failed write needs. */
+/** Both texts end with the command that a failed write needs. */
+export interface Defect {
+  /** For an operator. It names the tool of a failed call, where a `FanoutError` names its path in the plan. */
+  readonly why: string
+  /** For the caller of `run`. That may be the tool of a model, so this keeps the words of the error itself. */
+  readonly message: string
+}
+
+/** Logs the defect once. `description` says what has happened, in the words of the error. */
 export const reportDefect = Effect.fnUntraced(function* (
   id: string,
   description: string,
   cause: Cause.Cause<unknown>,
   services: Context.Context<never>
-): Effect.fn.Return<string, LogError, Runner> {
+): Effect.fn.Return<Defect, LogError, Runner> {
   const failedWrite = yield* findFailedWrite((yield* Runner).log, id)
-  const why = failedWrite === undefined ? description : `${description}. ${adviseOnWrite(failedWrite)}`
+  const withAdviceOnWrite = (text: string) =>
+    failedWrite === undefined ? text : `${text}. ${adviseOnWrite(failedWrite)}`
+  const why = withAdviceOnWrite(describeFailedCalls(Cause.squash(cause)) ?? description)
   const advice = failedWrite === undefined ? ". Mend the cause, and run the job again" : ""
   const thrown = findDeepestError(Cause.squash(cause))
   warnOnce(`job ${id} has died: ${why}${advice}.`, {
@@ -32,8 +50,32 @@ export const reportDefect = Effect.fnUntraced(function* (
     detail: "",
     services
   })
-  return why
+  return { why, message: withAdviceOnWrite(description) }
 })
+
+/** `the call of "mail" has failed: Error: HTTP 401`. Returns `undefined` unless the job has died of calls that it needs. */
+const describeFailedCalls = (defect: unknown): string | undefined => {
+  if (!(defect instanceof FanoutError) || defect.reason._tag !== "EssentialFailed") return undefined
+  const errorsById = new Map(defect.reason.calls.map(({ error, id }) => [id, error]))
+  const sentences = defect.report.calls
+    .filter(({ id }) => errorsById.has(id))
+    .map((call) => `the call of "${call.tool || call.id}" ${describeEnd(call, errorsById.get(call.id))}`)
+  return sentences.length === 0 ? undefined : sentences.join("; ")
+}
+
+const describeEnd = ({ outcome, stoppedBy }: CallReport, error: unknown): string => {
+  if (outcome._tag === "Denied") return `was denied${outcome.why === undefined ? "" : `: ${outcome.why}`}`
+  if (stoppedBy !== undefined && stoppedBy.source !== "timeout") return `was stopped: ${stoppedBy.reason}`
+  if (error === undefined) return "has no result"
+  // the message of this refusal tells a model what to say to its user
+  if (isCallError(error) && error.reason._tag === "RepeatRefused")
+    return `did not start, because it might repeat a write that ${error.reason.hasHappened ? "has" : "may have"} happened`
+  const text = describeErrorForEntry(isCallError(error) ? findWordsOf(error) : error)
+  return `has failed: ${withDeepestCause(text, error)}`
+}
+
+/** A promise may be rejected with a bare `{ status: 401 }`, of which the message has nothing. */
+const findWordsOf = ({ message, reason }: CallError): unknown => (reason._tag === "Rejected" ? reason.error : message)
 
 const adviseOnWrite = ({ tool, whyNoRetry }: FailedWrite): string =>
   whyNoRetry === undefined

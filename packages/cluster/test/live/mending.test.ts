@@ -58,7 +58,10 @@ describe.concurrent("a bug", () => {
       assert.include(message, "reading 'timeout'")
       assert.notInclude(message, "new session")
       yield* until(() => alerts.length > 0)
-      assert.deepStrictEqual([yield* whyOf("letter"), alerts[0]!.error], [message, message])
+      const why = yield* whyOf("letter")
+      assert.strictEqual(alerts[0]!.error, why)
+      assert.include(why, "reading 'timeout'")
+      assert.notInclude(why + findLines("has died")[0]!.split("\n")[0]!, "EssentialFailed")
 
       assert.strictEqual(yield* messageOfRun("letter"), message)
       assert.lengthOf(findLines("job letter has died"), 1)
@@ -102,6 +105,10 @@ it.live("no run repeats a failed write, and each names the command that does", (
     key = "right"
     assert.include(yield* messageOfRun("letter"), advice)
     assert.include(yield* whyOf("letter"), advice)
+    for (const text of [yield* whyOf("letter"), ...findLines(advice)])
+      assert.match(text, /^(toolscope: job letter has died: )?the call of "mail" has failed: .*401/)
+    // a model may read this one
+    assert.match(yield* messageOfRun("letter"), /^EssentialFailed \(\/: rejected: /)
     assert.lengthOf(findLines(advice), 1)
     yield* Session.retry((yield* Runner.Runner).log, "letter")
     assert.strictEqual(yield* Letter.runToEnd("letter", undefined), "sent")

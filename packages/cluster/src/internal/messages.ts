@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { ProgramError, Unreadable } from "../ProgramError.ts"
 import { Runner } from "../Runner.ts"
-import { findSecrets, type Secrets } from "./shownInput.ts"
+import { findSecrets, type ProgramSecrets } from "./shownInput.ts"
 
 /** A schema that needs no services. */
 export type Codec<A> = Schema.ConstraintCodec<A, any>
@@ -44,7 +44,11 @@ const message = <A>(kind: string, schema: Codec<A>) => {
 
 export const messagesOf = <I, A, E>(input: Codec<I>, success: Codec<A>, failure: Codec<E>) => ({
   request: message("request", input),
-  listInputSecrets: (): Secrets => findSecrets(input as Schema.Codec<I>),
+  listSecrets: (): ProgramSecrets => ({
+    ...findSecrets(input as Schema.Codec<I>),
+    success: findSecrets(success as Schema.Codec<A>),
+    failure: findSecrets(failure as Schema.Codec<E>)
+  }),
   /** The logs that a caller need not tell of those secrets again. */
   logsThatKnowSecrets: new WeakSet<Log>(),
   reply: message(

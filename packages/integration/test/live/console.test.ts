@@ -448,7 +448,8 @@ it("stops one call of a job in another process, and the job goes on", async () =
   const page = await open("session=stuck-job")
   await page.locator("#session .call>summary").click()
   const id = (await page.locator("#session .call form").getAttribute("data-entry"))!
-  await press(page, "Stop this call")
+  await page.getByText("Stop this call").click()
+  await press(page, "Stop the call for good")
   expect(Fanout.reportOf(await job)!.calls[0]!.stoppedBy?.reason).toBe("Ada stopped this call in the console")
   await sees(page, "Cancelled")
   const again = await mounted({ log: file, user: () => "Ada" })("", decision(id, "stopCall", { session: "stuck-job" }))

@@ -8,17 +8,18 @@ import {
   callsIn,
   type Content,
   markup,
-  pill,
   plain,
   rowsOf,
   timeOf,
-  valueOf
+  valueOf,
+  inOperatorWords
 } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import { isOverdue } from "../sessions/advice.ts"
 import { type JobState, type JobWait, waitStatuses } from "../sessions/jobWaits.ts"
 import type { Told } from "../sessions/stories.ts"
 import { linkTo, orProblem, Problem, type Visit } from "./parts.ts"
+import { consequencesOfStop } from "./relatives.ts"
 
 const nextRunOf = (isServed: boolean): string =>
   isServed ? "Its runner does the rest." : "Your application must run it again."
@@ -33,7 +34,7 @@ export const dueOf = ({ at, words }: NonNullable<JobWait["due"]>): Content =>
 
 export const waitOf = ({ due, for: cause, jobs = [], why }: JobWait, isServed: boolean): Content => {
   const { tone, words } = waitStatuses[cause]
-  const reason = why !== "" && [" ", why, jobs.length > 0 && " ", linksTo(jobs), "."]
+  const reason = why !== "" && [" ", inOperatorWords(why), jobs.length > 0 && " ", linksTo(jobs), "."]
   const next = cause === "run" && ` ${nextRunOf(isServed)}`
   return markup`<p class="box outcome ${tone}"><span class="text"><b>${words}.</b>${reason}${due && [" ", dueOf(due), "."]}${next}</span></p>`
 }
@@ -41,6 +42,8 @@ export const waitOf = ({ due, for: cause, jobs = [], why }: JobWait, isServed: b
 export const programRowsOf = (program: ProgramJob | undefined): ReadonlyArray<readonly [string, Content]> => [
   ["Program", program?.program],
   ["Input", program?.input !== undefined && valueOf(program.input, 5_000)],
+  ["Result", program?.result !== undefined && valueOf(program.result, 5_000)],
+  ["Failure", program?.failure !== undefined && valueOf(program.failure, 5_000)],
   ["Parent", linksTo(program?.parents ?? [])],
   ["Queued behind it", linksTo(program?.queuedAfter ?? [])]
 ]
@@ -52,20 +55,12 @@ export const stopRowOf = (stop: JobState["stop"]): readonly [string, Content] =>
   stop && [`by ${stop.by ?? "the application"}, at `, timeOf(stop.at)]
 ]
 
-const maxChildren = 10
-
-/** The step that runs a child succeeds however the child ends, so show the status of the child itself. */
-export const childrenOf = (stories: Visit["stories"], { story }: Told): Effect.Effect<Content, Log.LogError> => {
-  const ids = [
-    ...new Set(callsIn(story.steps).flatMap(({ tool }) => /^toolscope\/(?:run|start) (.+)/s.exec(tool)?.[1] ?? []))
-  ]
-  const rows = Effect.forEach(ids.slice(0, maxChildren), (id) =>
-    Effect.map(stories.find(id), (child) => markup`<div>${linksTo([id])} ${child && pill(child.status)}</div>`)
-  )
-  return Effect.map(rows, (shown) => [
-    ...shown,
-    ...(ids.length > maxChildren ? [`and ${ids.length - maxChildren} more`] : [])
-  ])
+/** "End this job" closes the job's entry in the inbox, which has its own time. */
+const endRowOf = ({ entries, job }: Told): readonly [string, Content] => {
+  const closed = entries.find((entry) => entry.review === "unfinished" && entry.closed !== undefined)?.closed
+  if (closed === undefined) return stopRowOf(job?.stop)
+  const { at, by = "an operator", note } = closed
+  return ["Ended", markup`<span class="text">by ${by}, at ${timeOf(at!)}${note !== undefined && `: ${note}`}</span>`]
 }
 
 const maxSignals = 10
@@ -83,21 +78,22 @@ const unreadSignalsOf = ({ unreadSignals }: JobState): Content => {
 /** The error of a held call names its tool already. */
 const withTool = (tool: string, error: string): string => (error.startsWith(`${tool}: `) ? error : `${tool}: ${error}`)
 
-export const jobFactsOf = ({ job, program, state, story }: Told, children: Content): Content => {
+export const jobFactsOf = (told: Told, children: Content): Content => {
+  const { job, program, state, story } = told
   if (job === undefined) return false
-  const { earlierFailures, stop, wait } = job
+  const { earlierFailures, wait } = job
   const hasFailed = state === "failed" || wait?.for === "operator"
   const failed = hasFailed ? callsIn(story.steps).findLast(({ error }) => error !== undefined) : undefined
   const failures = earlierFailures
     .slice(-maxFailures)
-    .map(({ at, why }) => markup`<div class="text">${timeOf(at)}: ${plain(why, 500)}</div>`)
+    .map(({ at, why }) => markup`<div class="text">${timeOf(at)}: ${plain(inOperatorWords(why), 500)}</div>`)
   return [
     wait && waitOf(wait, job.isServed),
     rowsOf([
       ...programRowsOf(program),
       ["Children", children],
       ["Unread signals", unreadSignalsOf(job)],
-      stopRowOf(stop),
+      endRowOf(told),
       [
         "Last failed call",
         failed && markup`<span class="text">${plain(withTool(failed.tool, failed.error!), 500)}</span>`
@@ -107,15 +103,17 @@ export const jobFactsOf = ({ job, program, state, story }: Told, children: Conte
   ]
 }
 
-/** A stop is for good, so it takes a second click. */
-export const stopForm = (id: string): Content => markup`
-  <form id="stop-job-${id}" class="decide" data-entry="${id}">
-    <details>
-      <summary>Stop this job…</summary>
-      <p>A stop is for good. The job's questions close, and it undoes the writes that must not remain.</p>
-      <button value="stopJob">Stop it for good</button>
-    </details>
-  </form>`
+/** A stop is for good, so it takes a second click. Its consequences stand outside the form, which no refresh updates. */
+export const stopForm = (stories: Visit["stories"], id: string): Effect.Effect<Content, Log.LogError> =>
+  Effect.map(
+    consequencesOfStop(stories, id),
+    (consequences) => markup`
+      <details id="confirm-stop-${id}">
+        <summary>Stop this job…</summary>
+        <p>A stop is for good. The job's questions close, and it undoes the writes that must not remain.</p>${consequences}
+        <form id="stop-job-${id}" class="decide" data-entry="${id}"><button value="stopJob">Stop it for good</button></form>
+      </details>`
+  )
 
 const retryForm = (id: string): Content => markup`
   <form id="retry-job-${id}" class="decide" data-entry="${id}">
@@ -131,10 +129,10 @@ const retryOf = (log: Log.Log, id: string): Effect.Effect<Content, Log.LogError>
     )
   )
 
-export const jobFormsOf = (log: Log.Log, { id, job, state }: Told): Effect.Effect<Content, Log.LogError> =>
-  Effect.map(job !== undefined && state === "failed" ? retryOf(log, id) : Effect.undefined, (retry) => [
-    job?.canStop === true && stopForm(id),
-    retry
+export const jobFormsOf = (stories: Visit["stories"], { id, job, state }: Told): Effect.Effect<Content, Log.LogError> =>
+  Effect.all([
+    job?.canStop === true ? stopForm(stories, id) : Effect.undefined,
+    job !== undefined && state === "failed" ? retryOf(stories.log, id) : Effect.undefined
   ])
 
 /** Returns the sentence that confirms the stop. */

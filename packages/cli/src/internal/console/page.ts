@@ -35,7 +35,7 @@ button[data-copy]{padding:0 8px;font-size:12px}kbd{border:1px solid var(--line);
 .forms{display:flex;flex-wrap:wrap;gap:12px 32px;align-items:end}.forms>*{flex:1 1 300px}
 .forms>:has(details[open],div){flex-basis:100%}
 .decide{display:flex;flex-wrap:wrap;gap:8px;align-items:center}.decide>input{flex:1 1 200px}.decide button:not(.main){background:var(--bg)}
-.body>.decide{margin-bottom:8px}#session>.decide{margin:12px 0}#session>.decide>details{margin:0}.decide>div,.decide>details[open]{flex-basis:100%}.decide>details:not([open]){order:1;margin-left:8px}
+.body>.decide{margin-bottom:8px}#session>.decide{margin:12px 0}#session>details{margin:12px 0}.decide>div,.decide>details[open]{flex-basis:100%}.decide>details:not([open]){order:1;margin-left:8px}
 .decide label{display:grid;grid-template-columns:200px minmax(0,1fr);gap:2px 12px;margin:8px 0;align-items:center;overflow-wrap:anywhere}
 .decide small{color:var(--muted);display:block}textarea{resize:vertical}
 #notice{position:fixed;inset:auto 16px 16px;margin:0 auto;width:fit-content;max-width:720px;padding:10px 16px;border-radius:6px;background:var(--fg);color:var(--bg);overflow-wrap:anywhere;pointer-events:none}

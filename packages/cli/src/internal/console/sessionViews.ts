@@ -3,6 +3,7 @@
  */
 import { chatOf } from "@toolscope/core/internal/shared/chats"
 import { isStopMark, readRecords } from "@toolscope/core/internal/shared/inbox"
+import { pastRoundPrefixOf, withoutRound } from "@toolscope/core/internal/shared/rounds"
 import type { SqlLog } from "@toolscope/durable"
 import {
   type Call,
@@ -20,17 +21,20 @@ import {
   statusOfEntry,
   stepsOf,
   timeOf,
-  type View
+  type View,
+  inOperatorWords
 } from "@toolscope/trace/internal/shared/story"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import { capitalize } from "effect/String"
 import { describeQueue, type JobWait, stoppedStatus, waitStatuses } from "../sessions/jobWaits.ts"
 import { cursorOf, placeOf } from "../sessions/sessionList.ts"
-import { states, type Told } from "../sessions/stories.ts"
+import { isPastRound, states, type Told } from "../sessions/stories.ts"
 import { identityLinkIn } from "./identityView.ts"
-import { childrenOf, dueOf, jobFactsOf, jobFormsOf, programRowsOf, stopForm, stopRowOf, waitOf } from "./jobView.ts"
+import { dueOf, jobFactsOf, jobFormsOf, programRowsOf, stopForm, stopRowOf, waitOf } from "./jobView.ts"
 import { ago, linkTo, orProblem, Problem, type Query, search, select, type Visit } from "./parts.ts"
+import { queuedRowsOf } from "./queuedJobs.ts"
+import { childrenOf } from "./relatives.ts"
 import { stopFormIn } from "./stopCall.ts"
 
 export const linksIn = ({ all, session }: Query): NonNullable<View["links"]> => ({
@@ -52,9 +56,17 @@ const unbegunView = Effect.fnUntraced(function* ({ readOnly, stories }: Visit, i
   return markup`
     <main id="session" class="page">
       <h1><span class="text">${id}</span> ${pill(isStopped ? stoppedStatus : waitStatuses.queue)}</h1>
-      ${!isStopped && waitOf(wait, true)}${rowsOf([...programRowsOf(program), stopRowOf(stop ?? (mark?.at === undefined ? undefined : { at: mark.at }))])}${!readOnly && !isStopped && stopForm(id)}
+      ${!isStopped && waitOf(wait, true)}${rowsOf([...programRowsOf(program), stopRowOf(stop ?? (mark?.at === undefined ? undefined : { at: mark.at }))])}${!readOnly && !isStopped && (yield* stopForm(stories, id))}
     </main>`
 })
+
+/** Leads from a job to its past rounds, and back. People count the rounds from 1. */
+const roundOf = ({ earlierRounds, id }: Told): Content => {
+  const job = withoutRound(id)
+  if (job !== id) return markup`round ${earlierRounds + 1} of <a href="${linkTo({ session: job })}">${job}</a>`
+  const pastRounds = linkTo({ view: "sessions", id: pastRoundPrefixOf(id) })
+  return earlierRounds > 0 && markup`round ${earlierRounds + 1}, see its <a href="${pastRounds}">past rounds</a>`
+}
 
 export const sessionView = (visit: Visit): Effect.Effect<Markup, Problem> =>
   Effect.gen(function* () {
@@ -66,17 +78,17 @@ export const sessionView = (visit: Visit): Effect.Effect<Markup, Problem> =>
     const link = (session: string) => markup`<a href="${linkTo({ session })}">${session}</a> `
     const chat = chatOf(id) !== id && ["a background call of ", link(chatOf(id))]
     const toIdentity = identityLinkIn(told.claiming)
-    const toStop = readOnly ? undefined : stopFormIn(id)
+    const toStop = readOnly ? undefined : stopFormIn(told)
     const actions: View["actions"] = (call) => [toStop?.(call), toIdentity(call)]
     return markup`
       <main id="session" class="page">
-        ${headOf(story, status, owner && `belongs to ${owner}`, ["began ", timeOf(startedAt)], chat)}
-        ${jobFactsOf(told, yield* childrenOf(stories, told))}
+        ${headOf(story, status, owner && `belongs to ${owner}`, ["began ", timeOf(startedAt)], chat, roundOf(told))}
+        ${jobFactsOf(told, yield* childrenOf(visit, told))}
         <p class="open">${open.map(
           (entry) =>
             markup`<a href="${linkTo({ entry: entry.id })}">${entry.tool}: ${statusOfEntry(entry).words.toLowerCase()}</a>`
         )}</p>
-        ${!readOnly && (yield* jobFormsOf(stories.log, told))}
+        ${!readOnly && (yield* jobFormsOf(stories, told))}
         ${stepsOf(story.steps, { focus: query["call"], links: linksIn(query), actions })}
         ${background.length > 0 && markup`<h2>Background calls</h2>${background.map(link)}`}
       </main>`
@@ -114,9 +126,12 @@ const mayHaveHappened = ({ entries, status }: Call): boolean =>
 const hasOutcome = (call: Call, outcome: string | undefined): boolean =>
   outcome === "Unknown" ? mayHaveHappened(call) : (outcome ?? call.lane.outcome) === call.lane.outcome
 
-/** "Waiting" stands for every kind of wait. */
-const isInState = ({ job, state }: Told, wanted: string): boolean =>
-  job?.wait === undefined ? wanted === state : wanted === job.wait.for || wanted === "suspended"
+/** "Waiting" stands for every kind of wait. A chat has no `job`, so only its entries say that it waits for an answer. */
+const isInState = ({ entries, job, state }: Told, wanted: string): boolean => {
+  const asksPerson = entries.some((entry) => entry.question !== undefined && isOpen(entry))
+  if (asksPerson && (wanted === "answer" || wanted === "suspended")) return true
+  return job?.wait === undefined ? wanted === state : wanted === job.wait.for || wanted === "suspended"
+}
 
 const matches = (wanted: string | undefined, name: string | undefined): boolean =>
   wanted === undefined || wanted.toLowerCase() === name?.toLowerCase()
@@ -136,7 +151,7 @@ const passes = ({ outcome, owner, state, tool }: Query, told: Told): boolean =>
     callsIn(told.story.steps).some((call) => matches(tool, call.tool) && hasOutcome(call, outcome)))
 
 const briefOf = ({ due, jobs = [], why }: JobWait): Content =>
-  why === "" && due !== undefined ? dueOf(due) : plain(`${why} ${jobs.join(", ")}`, 200)
+  why === "" && due !== undefined ? dueOf(due) : plain(`${inOperatorWords(why)} ${jobs.join(", ")}`, 200)
 
 const rowOf = ({ id, job, owner, program, status, story, updatedAt }: Told): Markup => {
   const [first] = story.steps.flatMap((step) => (step.kind === "said" ? [step.text] : []))
@@ -145,7 +160,8 @@ const rowOf = ({ id, job, owner, program, status, story, updatedAt }: Told): Mar
   return markup`
     <li><a class="row" href="${linkTo({ session: id })}">
       <span class="line"><b>${plain(id, 100)}</b>${pill(status)}</span>
-      <span class="brief">${job?.wait === undefined ? plain(first ?? lineOf(program?.input), 200) : briefOf(job.wait)}</span>
+      <span class="brief">${plain(program === undefined ? (first ?? "") : lineOf(program.input), 200)}</span>
+      ${job?.wait !== undefined && markup`<span class="brief">${briefOf(job.wait)}</span>`}
       <span class="meta">${ago(updatedAt)}${facts.map((fact) => ` · ${plain(fact, 120)}`)}</span>
     </a></li>`
 }
@@ -167,14 +183,24 @@ const dayOf = (
     : Effect.succeed(DateTime.toEpochMillis(DateTime.add(day.value, { days })))
 }
 
-export const sessionsView = ({ query, stories, timeZone }: Visit): Effect.Effect<Markup, Problem> =>
+/** One job may have thousands of past rounds. So they appear only in a search for them, or for their calls. */
+const wantsPastRounds = ({ id = "", outcome, tool }: Query): boolean =>
+  id.includes(pastRoundPrefixOf("")) || (outcome ?? tool) !== undefined
+
+/** A job that has not begun has no calls, and no time at which it was active. */
+const wantsUnbegunJobs = ({ after, from, outcome, state, to, tool }: Query): boolean =>
+  (state === "queue" || state === "suspended") && (after ?? from ?? outcome ?? to ?? tool) === undefined
+
+export const sessionsView = (visit: Visit): Effect.Effect<Markup, Problem> =>
   Effect.gen(function* () {
+    const { query, stories, timeZone } = visit
     const { id, outcome, owner, state, tool } = query
     const after = yield* Effect.mapError(
       placeOf(query["after"]),
       ({ message }) => new Problem({ status: 400, message })
     )
-    const limit = (id ?? outcome ?? owner ?? state ?? tool) === undefined ? pageSize + 1 : maxSessions
+    // without a filter, we skip only past rounds
+    const limit = (id ?? outcome ?? owner ?? state ?? tool) === undefined ? 10 * pageSize : maxSessions
     const [since, before] = [yield* dayOf(query["from"], 0, timeZone), yield* dayOf(query["to"], 1, timeZone)]
     const sessions = yield* stories.log.page({ after, before, limit, since })
     // A session with exactly this id comes first, however old it is.
@@ -191,18 +217,24 @@ export const sessionsView = ({ query, stories, timeZone }: Visit): Effect.Effect
     for (const session of sessions) {
       if (found.length === pageSize || (last !== undefined && Date.now() > until)) break
       last = session
+      if (isPastRound(session.id) && !wantsPastRounds(query)) continue
       if (session.id !== id && session.id.toLowerCase().includes(id?.toLowerCase() ?? "")) yield* addIfItPasses(session)
     }
     const next = last !== undefined && (last !== sessions.at(-1) || sessions.length === limit) ? last : undefined
     const older =
       next &&
       markup`<a class="more" href="${linkTo({ ...query, after: cursorOf(next) })}">Sessions before ${timeOf(next.updatedAt)}</a>`
-    const isUnbegun = id !== undefined && (yield* stories.log.page({ id })).length === 0 && (yield* stories.program(id))
+    const queued = wantsUnbegunJobs(query) ? yield* queuedRowsOf(visit) : []
+    const isUnbegun =
+      queued.length === 0 &&
+      id !== undefined &&
+      (yield* stories.log.page({ id })).length === 0 &&
+      (yield* stories.program(id))
     return markup`
       <main id="sessions" class="page">
         ${filtersOf(query)}
         ${isUnbegun && markup`<p class="text">The job <a href="${linkTo({ session: id })}">${plain(id, 100)}</a> has not begun.</p>`}
-        <ol class="rows" aria-label="Sessions, newest first">${found.map(rowOf)}</ol>
-        ${found.length === 0 && !isUnbegun && markup`<p class="empty">No session matches${next !== undefined && " so far"}.</p>`}${older}
+        <ol class="rows" aria-label="Sessions, newest first">${queued}${found.map(rowOf)}</ol>
+        ${found.length + queued.length === 0 && !isUnbegun && markup`<p class="empty">No session matches${next !== undefined && " so far"}.</p>`}${older}
       </main>`
   }).pipe(orProblem)

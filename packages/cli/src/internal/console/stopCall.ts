@@ -7,19 +7,43 @@ import {
   nameOpenCall,
   postStopRequest
 } from "@toolscope/core/internal/shared/stops"
-import { callsIn, isOpen, markup, type View } from "@toolscope/trace/internal/shared/story"
+import { type Call, callsIn, isOpen, markup, type View } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import type { Told } from "../sessions/stories.ts"
 import { orProblem, Problem, type Visit } from "./parts.ts"
 
-/** A call that waits for a person is denied in the inbox. */
+const describeStop = ({ job }: Told, { lane }: Call): string => {
+  const doubt = lane.mayAct ? " If its request is under way, it may happen all the same." : ""
+  const next =
+    job === undefined
+      ? "The model reads that you have stopped it, and continues."
+      : "Unless the job's code handles the stop, the job fails or cannot continue. To give up the whole job, stop that instead."
+  return `A stop is for good: this call is never sent again.${doubt} ${next}`
+}
+
+/** A stop is for good, so it takes a second click. A call that waits for a person is denied in the inbox. */
 export const stopFormIn =
-  (session: string): View["actions"] =>
-  ({ entries, id, lane }) =>
-    lane.outcome === undefined &&
-    !lane.endedWithCaller &&
-    !entries.some(isOpen) &&
-    markup`<form id="stop-${id}" class="decide" data-entry="${id}"><input type="hidden" name="session" value="${session}"><button value="stopCall">Stop this call</button></form>`
+  (told: Told): View["actions"] =>
+  (call) => {
+    const { entries, id, lane } = call
+    if (lane.outcome !== undefined || lane.endedWithCaller || entries.some(isOpen)) return false
+    return markup`
+      <form id="stop-${id}" class="decide" data-entry="${id}">
+        <input type="hidden" name="session" value="${told.id}">
+        <details>
+          <summary>Stop this call…</summary>
+          <p>${describeStop(told, call)}</p>
+          <button value="stopCall">Stop the call for good</button>
+        </details>
+      </form>`
+  }
+
+/** The call that a person has stopped, if its job has died of that. The job's reason then quotes that of the stop. */
+export const findFatalStop = ({ job, story }: Told): Call | undefined => {
+  const why = job?.wait?.for === "operator" ? job.wait.why : ""
+  return callsIn(story.steps).find(({ stop }) => stop !== undefined && why.includes(`was stopped: ${stop}`))
+}
 
 const notStopped = (): Problem =>
   new Problem({

@@ -5,13 +5,16 @@
 import type { ProgramJob } from "@toolscope/cluster/internal/shared/programJob"
 import type { Inbox, Log } from "@toolscope/core"
 import { backgroundSessionsIn, chatOf, findChatOwner, readControlMailbox } from "@toolscope/core/internal/shared/chats"
-import { inboxMailboxOf } from "@toolscope/core/internal/shared/inbox"
+import { inboxMailboxOf, readRecords } from "@toolscope/core/internal/shared/inbox"
+import { withoutRound } from "@toolscope/core/internal/shared/rounds"
 import type { Tick } from "@toolscope/core/internal/shared/runners"
+import { findAwaitedNow } from "@toolscope/core/internal/shared/signals"
 import { entryAsOf, isScheduledForLater, type Facts, readFacts } from "@toolscope/core/internal/shared/story"
 import type { SqlLog } from "@toolscope/durable"
 import { make, type Status, type Story } from "@toolscope/trace/internal/shared/story"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import type { Json } from "effect/Schema"
 import { hostname } from "node:os"
 import { afterExpiries, inQueue, type JobState, readJobState, statusOfJob } from "./jobWaits.ts"
 import { isAlive, type Progress, progressOf, stateOf, type Summary } from "./summary.ts"
@@ -31,6 +34,9 @@ export interface Told extends SqlLog.StoredSession {
   readonly isOwnedBy: Facts["isOwnedBy"]
   /** Present for the job of a `Program`. */
   readonly program: ProgramJob | undefined
+  /** How many rounds of its job have come before it. */
+  readonly earlierRounds: number
+  readonly awaitedChildren: ReadonlyArray<string>
   /** Its own calls of tools with `once`. */
   readonly claiming: Facts["claiming"]
 }
@@ -45,8 +51,22 @@ export const states: { readonly [S in Summary["state"]]: Status } = {
   refused: { tone: "bad", words: "Refused" }
 }
 
+const pastRoundStatus: Status = { tone: "stop", words: "Past round" }
+
+export const isPastRound = (id: string): boolean => withoutRound(id) !== id
+
+/** The log has only a digest of a job's owner. That owner derives from the input, and is usually a value in it. */
+const findOwnerIn = (input: Json | undefined, isOwnedBy: Facts["isOwnedBy"]): string | undefined => {
+  if (typeof input !== "object" || input === null) return isOwnedBy(String(input)) ? String(input) : undefined
+  const owners = Object.values(input)
+    .slice(0, 20)
+    .map((value: Json) => findOwnerIn(value, isOwnedBy))
+  return owners.find((owner) => owner !== undefined)
+}
+
 interface Replayed {
-  readonly ticks: number
+  readonly ticks: ReadonlyArray<Tick>
+  readonly awaitedChildren: ReadonlyArray<string>
   readonly sign: string
   readonly facts: Facts
   readonly progress: Progress
@@ -87,22 +107,22 @@ export class Stories {
       const { log } = this
       const known = this.known.get(id)
       const mail = [yield* log.mail(id), yield* log.mail(inboxMailboxOf(id))] as const
-      if (known !== undefined && known.ticks > 0 && log.read.without !== undefined) {
+      if (known !== undefined && known.ticks.length > 0 && log.read.without !== undefined) {
         // the last tick tells a session from an earlier one of the same id
-        const rest = yield* log.read.without(id, { from: 0, to: known.ticks - 1 })
+        const rest = yield* log.read.without(id, { from: 0, to: known.ticks.length - 1 })
         if (JSON.stringify([mail, rest]) === known.sign) return this.remember(id, known)
       }
-      const { ticks, ...facts } = yield* readFacts(log, id)
-      const progress = yield* progressOf(log, id, ticks)
+      const { ticks: storedTicks, ...facts } = yield* readFacts(log, id)
+      const ticks = storedTicks as unknown as ReadonlyArray<Tick>
+      const progress = yield* progressOf(log, id, storedTicks)
       const entries = facts.rows.map(({ entry }) => entry)
-      const job = yield* readJobState(log, id, {
-        ticks: ticks as unknown as ReadonlyArray<Tick>,
-        mail: mail[0],
-        entries
-      })
+      const job = yield* readJobState(log, id, { ticks, mail: mail[0], entries })
+      const awaited =
+        job?.canStop === true ? findAwaitedNow(id, ticks, mail[0], yield* readRecords(log, id)) : undefined
       return this.remember(id, {
         job,
-        ticks: ticks.length,
+        ticks,
+        awaitedChildren: awaited?.children ?? [],
         sign: JSON.stringify([mail, ticks.slice(-1)]),
         facts,
         progress
@@ -119,9 +139,9 @@ export class Stories {
     }))
   }
 
-  program(id: string): Effect.Effect<ProgramJob | undefined, Log.LogError> {
+  program(id: string, ticks?: ReadonlyArray<Tick>): Effect.Effect<ProgramJob | undefined, Log.LogError> {
     const load = Effect.promise(() => import("@toolscope/cluster/internal/shared/programJob"))
-    return Effect.flatMap(load, ({ readProgramJob }) => readProgramJob(this.log, id))
+    return Effect.flatMap(load, ({ readProgramJob }) => readProgramJob(this.log, id, ticks))
   }
 
   tell(session: SqlLog.StoredSession): Effect.Effect<Told, Log.LogError> {
@@ -139,12 +159,15 @@ export class Stories {
       const sign = JSON.stringify([state, entries])
       if (replayed.last?.sign !== sign)
         replayed.last = { sign, story: make(session.id, replayed.facts, entries, state === "running") }
-      const program = replayed.job?.isServed === true ? yield* this.program(session.id) : undefined
+      const program = replayed.job?.isServed === true ? yield* this.program(session.id, replayed.ticks) : undefined
       const job = replayed.job && inQueue(afterExpiries(replayed.job, entries), program)
-      const status = statusOfJob(job, entries) ?? states[state]
+      const status = statusOfJob(job, entries) ?? (isPastRound(session.id) ? pastRoundStatus : states[state])
       return {
         ...session,
         ...control,
+        owner: control.owner ?? (program && findOwnerIn(program.input, replayed.facts.isOwnedBy)),
+        earlierRounds: replayed.ticks[0]?.round?.number ?? 0,
+        awaitedChildren: replayed.awaitedChildren,
         isOwnedBy: replayed.facts.isOwnedBy,
         program,
         story: replayed.last.story,

@@ -3,6 +3,7 @@
  */
 import { type Report } from "@toolscope/core"
 import * as Judgement from "@toolscope/core/internal/shared/judgement"
+import { describeCallError } from "@toolscope/trace/internal/shared/story"
 import { inspect } from "node:util"
 import { mayStillAct } from "../exitOfReport.ts"
 import { programIn, sectionsOf, withCallsOf } from "../run/programReport.ts"
@@ -72,7 +73,8 @@ const row = (call: Call): ReadonlyArray<string> => [
 
 const why = (call: Call): string => {
   const { editedParams, effects, stoppedBy } = call
-  const { error } = Judgement.of(call)
+  // an error without a message says what is wrong in its fields
+  const error = call.error?.message === "" ? describeCallError(call.error) : Judgement.of(call).error
   const stop = stoppedBy === undefined ? [] : [`${stoppedBy.source}: ${stoppedBy.reason}`]
   const failed = error === undefined ? [] : [error]
   const edited = editedParams === undefined ? [] : [`edited: ${JSON.stringify(editedParams)}`]

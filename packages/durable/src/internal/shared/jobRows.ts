@@ -53,6 +53,12 @@ export interface JobRows {
     below: number,
     limit: number
   ) => Effect.Effect<ReadonlyArray<JobRow>, LogError>
+  /** The jobs without a tick, from the newest below a position. It may read the whole index. */
+  readonly unbegun: (
+    filter: { readonly partOfId: string; readonly owner: string | undefined },
+    below: number,
+    limit: number
+  ) => Effect.Effect<ReadonlyArray<JobRow>, LogError>
   /** Stores what was derived from jobs that were read after their rows. A null owner keeps the stored one. */
   readonly store: (rows: ReadonlyArray<JobRow>) => Effect.Effect<void, LogError>
   /** Notes a change of status that no trigger sees. */
@@ -133,6 +139,17 @@ const makeJobRows = (sql: SqlClient, hasIndex: boolean, secrets: ReadonlyArray<s
     return [stale, ...owned, ...conditions.map((where) => through("withUnknownOwner", where))]
   }
 
+  const unbegun: JobRows["unbegun"] = ({ owner, partOfId }, below, limit) => {
+    const pattern = `%${partOfId.replaceAll(/[!%_]/g, "!$&")}%`
+    const where = sql.and([
+      sql`(status IS NULL OR status IN ('Queued', 'Running'))`,
+      sql`LOWER(session) LIKE LOWER(${pattern}) ESCAPE '!'`,
+      sql`NOT EXISTS (SELECT 1 FROM toolscope_ticks AS tick WHERE tick.session = jobs.session)`,
+      ...(owner === undefined ? [] : [sql.in("owner", digestsOf(owner))])
+    ])
+    return selectNewest([[hasIndex ? sql`toolscope_jobs AS jobs` : allJobs, where]], below, limit)
+  }
+
   const store: JobRows["store"] = (rows) => {
     const batch = tableOf(
       sql,
@@ -175,6 +192,7 @@ const makeJobRows = (sql: SqlClient, hasIndex: boolean, secrets: ReadonlyArray<s
         below,
         limit
       ),
+    unbegun,
     store,
     markChanged: (session) =>
       hasIndex

@@ -2,6 +2,7 @@
  * Stories, for the command and the console.
  */
 export { hashOf, headOf, pageOf, pill, stepsOf, type View } from "../story/html.ts"
+export { describeCallError, inOperatorWords } from "../story/errors.ts"
 export { linesOf } from "../story/lines.ts"
 export { costText, make } from "../story/make.ts"
 export { type Content, dateOf, lineOf, Markup, markup, rowsOf, timeOf, valueOf } from "../story/markup.ts"
@@ -12,6 +13,7 @@ export {
   decisionOf,
   headingOf,
   isAnswerUnread,
+  isOfEarlierAttempt,
   isOpen,
   keepsTrying,
   promptOf,

@@ -1,7 +1,7 @@
 /**
  * Ends an unfinished job, for the person who closes its inbox entry. That appends one last tick (an atomic append) to its log.
  *
- * - **One tick, as its owner.** A process that continues the job meanwhile either stores a tick first, or finds the job given up.
+ * - **One tick, as the only writer.** A process that continues the job meanwhile either stores a tick first, or finds the job given up.
  * - **Read before open.** Opening a session takes it from the process that runs it.
  * - **The log says who has won.** Such a process may take the session over after our tick was stored, and so fail our flush.
  */
@@ -46,7 +46,8 @@ const encodeUndoRequest = (
   position: number
 ): ReadonlyArray<RunEvents> => {
   const node = call.spec.index
-  // After a handover, only the caller may have stored the effect. Then store it for this call first.
+  // The log may have this write only under a calling tool, or not at all. The event `undoingOrphan` then adds it to this
+  // call first.
   const isStored = call.history.ownEffects.some(({ order }) => order === effect.order)
   const order = effect.order >= 0 ? effect.order : cutOffWriteOrder + position
   const failedUndo = encodeRunEvents(run, [
@@ -65,6 +66,7 @@ const makeClosingTick = (entry: InboxEntry, { lastTick, pendingWrites }: Unfinis
     time: lastTick.time,
     age: lastTick.age,
     parts: closed.as === "kept" ? [] : pendingWrites.flatMap(encodeUndoRequest),
+    // removes the row by which the index of writes knows that this job has an open scope
     marks: [{ op: "forget", call: openScopeRowId }],
     end: "interrupted",
     givenUp: { ...rest, owner: "nobody", closed }

@@ -2,7 +2,8 @@
  * A resumable job is a session that `Session.resumable` has begun. Its first tick says so, and fixes its owner.
  *
  * - **Read before open.** Opening a session takes it from the process that runs it, so a stranger is refused by a read.
- * - **The log decides.** A session that `Session.run` has begun keeps its rules under `resumable`. It has an owner if it was given one.
+ * - **The log decides.** A session that `Session.run` has begun stays a job of `Session.run`, even if `Session.resumable`
+ *   continues it. It has an owner if it was given one.
  *
  * `isPlain` marks a job of `Session.run`.
  */

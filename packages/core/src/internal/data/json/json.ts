@@ -50,9 +50,9 @@ type Reader = "person" | "errorReport" | "errorReplay" | "valueLog" | "resultLog
 
 const isLog = (reader: Reader): boolean => reader === "valueLog" || reader === "resultLog" || reader === "errorLog"
 
-const getsMaskedError = (reader: Reader): boolean => reader === "errorReport" || reader === "errorReplay"
+const isMaskedErrorReader = (reader: Reader): boolean => reader === "errorReport" || reader === "errorReplay"
 
-const getsError = (reader: Reader): boolean => getsMaskedError(reader) || reader === "errorLog"
+const isErrorReader = (reader: Reader): boolean => isMaskedErrorReader(reader) || reader === "errorLog"
 
 /** A replay gives these values to the application's code, which may read the data of a client's object. */
 const getsClientData = (reader: Reader): boolean =>
@@ -107,7 +107,7 @@ interface Walk {
   /** Whether the walk has met a client's object or a `toJSON`. */
   mayHaveHiddenFields: boolean
   /** The failed fan-outs that this walk has written in full. */
-  writtenFanoutErrors: Set<Error> | undefined
+  seenFanoutErrors: Set<Error> | undefined
   /** Returns the JSON for binary data. Default: a note about its size. */
   onBytes: ((bytes: ArrayBuffer | ArrayBufferView) => Json) | undefined
 }
@@ -125,7 +125,7 @@ const beginWalk = (reader: Reader): Walk => ({
   valuesLeft: isLog(reader) ? Infinity : maxValues,
   isInUndeclaredError: false,
   mayHaveHiddenFields: false,
-  writtenFanoutErrors: undefined,
+  seenFanoutErrors: undefined,
   onBytes: undefined
 })
 
@@ -134,7 +134,7 @@ const toJsonValue = (u: unknown, walk: Walk): Json => {
   switch (typeof u) {
     case "string":
       // an error often quotes the URL of its request, which may hold a token
-      return walk.isInUndeclaredError || getsError(walk.reader) ? withoutUrlSecrets(u) : u
+      return walk.isInUndeclaredError || isErrorReader(walk.reader) ? withoutUrlSecrets(u) : u
     case "boolean":
       return u
     case "number":
@@ -165,7 +165,7 @@ const toJsonValue = (u: unknown, walk: Walk): Json => {
 }
 
 const objectToJson = (object: object, walk: Walk): Json => {
-  const toDeclaredForm = getsError(walk.reader) ? declaredFormEncoders.get(object) : undefined
+  const toDeclaredForm = isErrorReader(walk.reader) ? declaredFormEncoders.get(object) : undefined
   if (toDeclaredForm !== undefined) return fieldsToJson(toDeclaredForm(object), walk)
   if (typeof object === "function") return `[function ${object.name}]`
   if (Array.isArray(object)) return object.map((item) => toJsonValue(item, walk))
@@ -190,7 +190,7 @@ const objectToJson = (object: object, walk: Walk): Json => {
 /** Converts a plain object, or an instance of a class that we do not know. */
 const recordToJson = (object: object, walk: Walk): Json => {
   const { toJSON } = object as { readonly toJSON?: unknown }
-  if (getsMaskedError(walk.reader)) return withoutCredentials(fieldsToJson(object, walk))
+  if (isMaskedErrorReader(walk.reader)) return withoutCredentials(fieldsToJson(object, walk))
   // an object such as a `URL` has no visible fields
   if (typeof toJSON === "function" && Object.keys(object).length === 0) return toJsonValue(toJSON.call(object), walk)
   if (walk.reader !== "person" || !hasCustomToJson(object)) return fieldsToJson(object, walk)
@@ -221,7 +221,7 @@ const errorToJson = (error: Error, walk: Walk): Json => {
     message: toJsonValue(error.message, walk),
     ...fieldsToJson(fields, walk)
   }
-  return getsMaskedError(walk.reader) ? withoutCredentials(json) : json
+  return isMaskedErrorReader(walk.reader) ? withoutCredentials(json) : json
 }
 
 /**
@@ -245,8 +245,8 @@ const withoutCredentials = (json: Json): Json => {
  * and its report. So each level of child runs would otherwise double the JSON.
  */
 const isRepeatedFanoutError = (error: Error, walk: Walk): boolean => {
-  if (!getsMaskedError(walk.reader) || readStringField(error, "_tag") !== "FanoutError") return false
-  const written = (walk.writtenFanoutErrors ??= new Set())
+  if (!isMaskedErrorReader(walk.reader) || readStringField(error, "_tag") !== "FanoutError") return false
+  const written = (walk.seenFanoutErrors ??= new Set())
   if (written.has(error)) return true
   written.add(error)
   return false

@@ -89,7 +89,7 @@ export const askUntilLanded = Effect.fnUntraced(function* (
  * When the drain of an attempt ends, as far as its probe moves it. The wait does not count, and the second question gets
  * a drain of its own.
  */
-export const endOfProbeDrain = (live: LiveRun, attempt: Attempt): number => {
+export const drainEndForSecondProbe = (live: LiveRun, attempt: Attempt): number => {
   const isWaiting = attempt.phase !== "starting" && live.landingWaits?.isWaiting(attempt.spec.index) === true
   if (isWaiting && isAnswerWanted(live, attempt))
     return live.engine.activeMillis() + Math.max(live.drainMillis, pollMillisOf(live))

@@ -1,4 +1,12 @@
-/** Describes for what a held call waits, in the form that `waits.ts` stores. */
+/**
+ * Says why a held call of a `Program` waits, in the form that `waits.ts` stores.
+ *
+ * Say a payment has not succeeded. Its service may have refused it, its answer may be lost, or its process may have ended
+ * while it ran. Or it has happened, and the job lacks its result. Each case has a method of `CallWaits`.
+ *
+ * A tool that `actsAtStart` is one write as a whole, whose result is the tool's. Any other marks each of its writes as a
+ * commit, which has a result of its own.
+ */
 import * as Schema from "effect/Schema"
 import * as Contract from "../../../Contract.ts"
 import * as ContractRules from "../../data/contractRules.ts"
@@ -12,7 +20,7 @@ import type { Over } from "../../run/event.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { type OpenWrite, type Verdicts, voidResultOf } from "./verdicts.ts"
 
-/** The fields of a wait that say what a closing as happened must supply. */
+/** Whether a person who confirms that the write has happened must also enter its result, and in which schema. */
 const describeResult = (success: codec.AnySchema | undefined): Pick<WriteWait, "needsResult" | "schema"> => {
   if (voidResultOf(success) !== undefined) return {}
   const schema = success && codec.of(success).jsonSchema()
@@ -33,6 +41,7 @@ const findInFlight = ({ call, key, live }: OpenWrite, end?: Over): Pick<WriteWai
 }
 
 export class CallWaits {
+  /** Knows the ids of calls and of their inbox entries, the earlier waits, and what the inbox has settled. */
   private readonly verdicts: Verdicts
 
   constructor(verdicts: Verdicts) {
@@ -42,7 +51,8 @@ export class CallWaits {
   /** The wait of a call that has nothing in doubt. */
   ofRefusal(live: LiveRun, call: CallFacts, why: string): WriteWait {
     const { node, tool } = call.spec
-    // the steps of a loop are named after their items, so only their errors can show one outage
+    // Jobs with the same `outage` share one alert. That is the tool's name as a rule. But the steps of a loop are named
+    // after their items, so group those by their error.
     const outage = node.options.isStep === true ? `a step: ${why}` : tool.name
     return { why: `${tool.name}: ${why}`, needsPerson: false, call: this.verdicts.callIdOf(live, call), outage }
   }
@@ -76,7 +86,7 @@ export class CallWaits {
       ...this.ofRefusal(live, call, why),
       ...result,
       needsPerson: result.needsResult === true,
-      entry: this.verdicts.findEntryForResult(write, { mayUseOwnEntry: actsAtStart }),
+      entry: this.verdicts.findEntryForResult(write, { isListedAsDoubt: actsAtStart }),
       key,
       hasHappened: true
     }

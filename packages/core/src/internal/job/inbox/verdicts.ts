@@ -119,11 +119,11 @@ export class Verdicts {
     return found && restoreFoundResult(tool, found)
   }
 
-  /** The first open entry that can ask for the write's result. `mayUseOwnEntry`: the write is still listed as in doubt. */
-  findEntryForResult(write: OpenWrite, { mayUseOwnEntry }: { readonly mayUseOwnEntry: boolean }): string {
+  /** The first open entry that can ask for the write's result. `isListedAsDoubt`: the write is still listed as in doubt. */
+  findEntryForResult(write: OpenWrite, { isListedAsDoubt }: { readonly isListedAsDoubt: boolean }): string {
     const isOpen = (entry: string): boolean => this.records.closingOf(entry) === undefined
     let entry = this.entryOf(write)
-    if (mayUseOwnEntry && isOpen(entry)) return entry
+    if (isListedAsDoubt && isOpen(entry)) return entry
     let number = 0
     do entry = shortHash(this.callIdOf(write.live, write.call), write.key, "result", number++)
     while (!isOpen(entry))

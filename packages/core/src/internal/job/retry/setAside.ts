@@ -97,9 +97,10 @@ const planCut = (context: RetryContext, cut: Cut): Result.Result<SetAside, strin
     const writes: Array<Kept> = []
     const reads: Array<Kept> = []
     for (const late of lateCalls) {
-      const before = findRunningCall(earlier, late)
-      if (mayWrite(late.call)) writes.push(yield* judgeWrite(context, late, before, cut))
-      else if (before !== undefined && hasAnswerToKeep(failures, late)) reads.push(keepSuccess(late, before))
+      const runningAtCut = findRunningCall(earlier, late)
+      if (mayWrite(late.call)) writes.push(yield* judgeWrite(context, late, runningAtCut, cut))
+      else if (runningAtCut !== undefined && hasAnswerToKeep(failures, late))
+        reads.push(keepSuccess(late, runningAtCut))
     }
     const parts = encodeKept(remaining, [...writes, ...reads]) ?? encodeKept(remaining, writes)
     if (parts === undefined)
@@ -161,8 +162,8 @@ const listLateCalls = ({ history, ticks }: Failures, cut: Cut): Result.Result<Re
 /** Returns the call as it was before the ticks that are set aside, if its last attempt was running then. */
 const findRunningCall = (earlier: History, { call, hasStarted, storedRun }: LateCall): CallFacts | undefined => {
   const { place } = storedRun.run.opening
-  const before = earlier.parts.has(place) ? earlier.at(place).run.calls.get(call.spec.index) : undefined
-  return before?.isRunning === true && !hasStarted ? before : undefined
+  const callAtCut = earlier.parts.has(place) ? earlier.at(place).run.calls.get(call.spec.index) : undefined
+  return callAtCut?.isRunning === true && !hasStarted ? callAtCut : undefined
 }
 
 /** A stopped read may have returned only a part of its answer. A handler with child runs replays them instead. */
@@ -173,9 +174,9 @@ const hasAnswerToKeep = (failures: Failures, { call, storedRun }: LateCall): boo
   !storedRun.run.compiled.nodes.some(({ policy }) => policy === "quorum")
 
 /** The stop that followed the failure is set aside, so a call that has succeeded despite it now counts as a success. */
-const keepSuccess = (late: LateCall, before: CallFacts): Kept => {
+const keepSuccess = (late: LateCall, runningAtCut: CallFacts): Kept => {
   const events = late.events.flatMap((event): Event | Note | [] => {
-    if (event.type === "ended") return before.stop === undefined ? { ...event, result: "success" } : event
+    if (event.type === "ended") return runningAtCut.stop === undefined ? { ...event, result: "success" } : event
     return event.type === "intended" || event.type === "effect" ? event : []
   })
   return { late, events, grounds: "unchanged" }
@@ -184,30 +185,31 @@ const keepSuccess = (late: LateCall, before: CallFacts): Kept => {
 const judgeWrite = (
   context: RetryContext,
   late: LateCall,
-  before: CallFacts | undefined,
+  runningAtCut: CallFacts | undefined,
   cut: Cut
 ): Result.Result<Kept, string> => {
   const { call, events, hasStarted } = late
   const { contract, tool } = call.spec
   const end = events.findLast(isEnd)
   const hasWorked = Contract.actsAtStart(contract)
-    ? hasStarted || (before !== undefined && end !== undefined)
+    ? hasStarted || (runningAtCut !== undefined && end !== undefined)
     : end !== undefined || events.some(({ type }) => type === "intended" || type === "effect")
-  const isGateUnused = !Contract.actsAtStart(contract) && call.history.ownEffects.length === 0
-  if (!hasWorked || (isGateUnused && before === undefined)) return Result.succeed(keepNothing(late, "unchanged"))
+  const hasBegunNoCommit = !Contract.actsAtStart(contract) && call.history.ownEffects.length === 0
+  if (!hasWorked || (hasBegunNoCommit && runningAtCut === undefined))
+    return Result.succeed(keepNothing(late, "unchanged"))
   if (call.history.leftBehind) return Result.fail(`${tool.name} may still be running`)
   const changed = Result.fail(`${tool.name} may have made a change since the failure`)
   if (call.end?._tag !== "success" || call.stop?.timeout !== undefined) {
-    const judged = judgeFailedWrite(context, late, before)
+    const judged = judgeFailedWrite(context, late, runningAtCut)
     // without its start in the log, recovery would not know that a write is in doubt
-    const isForgotten = before === undefined && (end === undefined || mayHaveActed(call))
+    const isForgotten = runningAtCut === undefined && (end === undefined || mayHaveActed(call))
     return isForgotten ? changed : judged
   }
-  if (before === undefined) return changed
+  if (runningAtCut === undefined) return changed
   const hasLateChildRun = context.failures
     .runsOf(call)
     .some(({ parts }) => parts.some((part) => isSetAside(cut, part.seq, part)))
-  return hasLateChildRun ? changed : Result.succeed(keepSuccess(late, before))
+  return hasLateChildRun ? changed : Result.succeed(keepSuccess(late, runningAtCut))
 }
 
 const mayHaveActed = ({ history: { fates = {}, ownEffects } }: CallFacts): boolean =>
@@ -219,7 +221,7 @@ const keepNothing = (late: LateCall, grounds: Grounds): Kept => ({ late, events:
 const judgeFailedWrite = (
   { id, records }: RetryContext,
   late: LateCall,
-  before: CallFacts | undefined
+  runningAtCut: CallFacts | undefined
 ): Result.Result<Kept, string> => {
   const { call, events, storedRun } = late
   const { contract, index: node, tool } = call.spec
@@ -229,7 +231,7 @@ const judgeFailedWrite = (
   const hasCommitted = actsAtStart
     ? ownEffects.some(({ state }) => state === "committed")
     : events.some((event) => event.type === "effect" && event.state === "committed")
-  const mayRepeat = actsAtStart && ContractRules.mayRepeat(contract, true)
+  const mayRepeat = actsAtStart && ContractRules.mayRepeat(contract, /* acted */ true)
   if (hasCommitted)
     return mayRepeat ? Result.succeed(keepNothing(late, "onRequest")) : Result.fail(`${tool.name} has happened`)
 
@@ -242,7 +244,10 @@ const judgeFailedWrite = (
     if (actsAtStart && records?.closingOf(openEntry)?.as === "happened")
       return Result.succeed(keepNothing(late, "settled"))
     const wasCutOff =
-      before !== undefined && before.stop === undefined && wasStopped(call) && call.stop?.reason.source !== "deadline"
+      runningAtCut !== undefined &&
+      runningAtCut.stop === undefined &&
+      wasStopped(call) &&
+      call.stop?.reason.source !== "deadline"
     if (wasCutOff && actsAtStart && ContractRules.canContinueAfterDoubt(contract))
       return Result.succeed(keepNothing(late, "unchanged"))
     if (mayRepeat) return Result.succeed(keepNothing(late, "onRequest"))
@@ -251,27 +256,28 @@ const judgeFailedWrite = (
     )
   }
 
-  const isVerdict = end !== undefined && end.mayPass === undefined && end.isOrphan !== true && !wasStopped(call)
+  const isTemporaryFailure = end?.mayPass !== undefined
+  const isPermanentFailure = end !== undefined && !isTemporaryFailure && end.isOrphan !== true && !wasStopped(call)
   // A probe may have come before the request has landed. So leave such a write in doubt, and recovery asks the probe again.
-  const isUnseen = Object.values(fates).includes("unseen")
-  const grounds = isVerdict ? "onRequest" : isUnseen || entries.length > 0 ? "settled" : "unchanged"
-  if (before === undefined) return Result.succeed(keepNothing(late, grounds))
+  const wasMissedByProbe = Object.values(fates).includes("unseen")
+  const grounds = isPermanentFailure ? "onRequest" : wasMissedByProbe || entries.length > 0 ? "settled" : "unchanged"
+  if (runningAtCut === undefined) return Result.succeed(keepNothing(late, grounds))
   if (actsAtStart) {
-    const needsNote = !isUnseen && before.history.recoveryState !== "notBegun"
+    const needsNote = !wasMissedByProbe && runningAtCut.history.recoveryState !== "notBegun"
     return Result.succeed({ late, events: needsNote ? [{ type: "notBegun", node }] : [], grounds })
   }
   // a commit that began after the failure leaves no trace, so recovery could not probe it
-  const runningCommits = before.history.ownEffects.filter(({ state }) => state === "running")
-  if (isUnseen && runningCommits.length === 0) return Result.fail(`${tool.name} may still happen`)
+  const runningCommits = runningAtCut.history.ownEffects.filter(({ state }) => state === "running")
+  if (wasMissedByProbe && runningCommits.length === 0) return Result.fail(`${tool.name} may still happen`)
   const noteAbsence = ({ order }: EffectFact): Note => ({
     type: "effect",
     node,
-    attempt: before.attempts,
+    attempt: runningAtCut.attempts,
     order,
     state: "absent",
     why: "failure"
   })
-  return Result.succeed({ late, events: isUnseen ? [] : runningCommits.map(noteAbsence), grounds })
+  return Result.succeed({ late, events: wasMissedByProbe ? [] : runningCommits.map(noteAbsence), grounds })
 }
 
 /**

@@ -18,12 +18,12 @@ const explainMissingLog = (fiber: Fiber.Fiber<unknown, unknown>, tool: Tool.Any)
   return onceNeedsLogMessage(tool.name, settings?.isLogOutOfScope === true ? hiddenLogHint : logSetupHint)
 }
 
-export const findOnceProblem = (fiber: Fiber.Fiber<unknown, unknown>, tool: Tool.Any): string | undefined =>
+export const explainUnsafeOnceTool = (fiber: Fiber.Fiber<unknown, unknown>, tool: Tool.Any): string | undefined =>
   explainMissingLog(fiber, tool) ?? findLooseIdentity(tool)
 
 export const refuseUnsafeOnceTools = (fiber: Fiber.Fiber<unknown, unknown>, tools: ReadonlyArray<Tool.Any>): void => {
   for (const tool of tools) {
-    const problem = findOnceProblem(fiber, tool)
+    const problem = explainUnsafeOnceTool(fiber, tool)
     if (problem !== undefined) throw new TypeError(`AiTools.runCalls: ${problem}`)
   }
 }

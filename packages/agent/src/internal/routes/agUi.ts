@@ -120,6 +120,8 @@ const decodeApproval = Schema.decodeUnknownOption(
   ])
 )
 
+const denyWithoutReason = (question: QuestionReply["question"]): QuestionReply => ({ question, denied: undefined })
+
 const readQuestionReplies = Effect.fnUntraced(function* (
   { messages, resume = [] }: AgUi.RunAgentInput,
   exchanges: Exchanges
@@ -129,7 +131,7 @@ const readQuestionReplies = Effect.fnUntraced(function* (
     const question = exchanges.openQuestions.get(interruptId)
     if (question === undefined) continue
     const approval = Option.getOrUndefined(decodeApproval(payload))
-    if (status === "cancelled") replies.push({ question, denied: undefined })
+    if (status === "cancelled") replies.push(denyWithoutReason(question))
     else if (question.kind !== "approval") replies.push({ question, answer: payload as Schema.Json })
     else if (approval === undefined)
       return yield* refuse(400, `the payload for ${interruptId} must be { approved: boolean }`)

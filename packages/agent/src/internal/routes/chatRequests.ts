@@ -33,6 +33,7 @@ export interface ChatRequest extends AuthenticatedRequest {
   readonly sendState?: SendState | undefined
 }
 
+/** An answer or a denial. The value of `denied` is the reason, if the user has given one. */
 export type QuestionReply = { readonly question: Question } & (
   { readonly answer: Schema.Json } | { readonly denied: string | undefined }
 )
@@ -54,7 +55,8 @@ const finderOfReplacement =
 
 const senderOptions = ({ context, owner }: ChatRequest) => ({ owner, ...(context === undefined ? {} : { context }) })
 
-const listBodyValues = ({ context }: ChatRequest): ReadonlyArray<Schema.Json> =>
+/** The `body` in the context of the request, as a list of one item. Empty if there is none. */
+const requestBodyAsList = ({ context }: ChatRequest): ReadonlyArray<Schema.Json> =>
   context?.["body"] === undefined ? [] : [context["body"]]
 
 const displayOptions = ({ shown = {} }: UserMessage): { readonly shown?: Schema.Json } =>
@@ -108,7 +110,7 @@ export const sendMessage: SubmitMessage = Effect.fnUntraced(function* (request, 
     existing !== undefined &&
     (existing.message.key !== userMessage.id ||
       existing.message.files !== undefined ||
-      listBodyValues(request).length > 0)
+      requestBodyAsList(request).length > 0)
   )
     return yield* regenerateAnswer(request, userMessage)
   // While a call waits for a reviewer, the agent would leave the message unread, and no history would show it.
@@ -142,7 +144,7 @@ export const editMessage: SubmitMessage = Effect.fnUntraced(function* (request, 
   if (existing === undefined) return yield* sendUnlessQueued(request, userMessage)
   const { key: previousKey = "", number } = existing.message
   const parts = yield* loadMessageContent(request, userMessage)
-  const content = [...parts, ...Object.values(displayOptions(userMessage)), ...listBodyValues(request)]
+  const content = [...parts, ...Object.values(displayOptions(userMessage)), ...requestBodyAsList(request)]
   const digestSuffix = ` to ${Hash.string(JSON.stringify(content))}`
   const findExchange = finderById(exchanges, userMessage.id)
   // The key of an edit ends with a hash of its content, so a repeated request finds that its edit has been made.

@@ -19,7 +19,7 @@ import type { Requests, Store } from "../options/host.ts"
 import { isToolkit } from "../provider/ai.ts"
 import { withLoadedTools } from "../tools/loaders.ts"
 import { chatOf, listBackgroundCalls } from "./background/backgroundCalls.ts"
-import { readContextAt, current } from "./reply/current.ts"
+import { readContextAt, current as currentChat } from "./reply/current.ts"
 import { readOwner } from "./methods/owners.ts"
 import { isDeleted } from "./records.ts"
 import { openAppRunner, type AppRunner, type AppRunnerOptions } from "./reply/appRunner.ts"
@@ -77,7 +77,7 @@ const onEntryChanged = Effect.fnUntraced(function* (
   else if (entry.kind === "undo") yield* Session.send(log, chat, makeUndoNote(entry))
 })
 
-/** Makes the worker, which ends with the scope. `agent` has a starter in place of each background tool. */
+/** Makes the worker, which ends with the scope. In `agent`, a background tool only starts its call, so the real ones come from `options`. */
 export const startInboxWorker = (
   log: Store,
   requests: Requests,
@@ -99,7 +99,7 @@ export const startInboxWorker = (
       Effect.flatMap((appRunner) => appRunner.raceWithFailure(use(appRunner))),
       Effect.mapError(({ cause }) => cause)
     )
-  const listTools = Effect.flatMap(current, (chatIdentity) =>
+  const listTools = Effect.flatMap(currentChat, (chatIdentity) =>
     withAppRunner(chatIdentity, (appRunner) => appRunner.runAppFunction("tools", listCallableTools(agent)))
   )
   return makeRounds({

@@ -98,6 +98,7 @@ export interface AppRunner {
 }
 
 export interface AppRunnerOptions extends Omit<Current, "context"> {
+  /** Whether a call waits that would be given up if its tool were missing. */
   readonly hasCallsAtStake: boolean
   readonly toolsAtStake?: ReadonlyArray<string>
   /** Ends when a stop should no longer wait for a function. */

@@ -31,7 +31,8 @@ export class AlreadyClosed extends Data.TaggedClass("AlreadyClosed")<{
 }> {
   get message(): string {
     const { as, by, note, through } = this.closed
-    const who = through === undefined ? (by ?? "a person") : "the runtime"
+    const isClosedByRuntime = through !== undefined
+    const who = isClosedByRuntime ? "the runtime" : (by ?? "a person")
     const how = as === "notHappened" ? "not happened" : as
     return `entry ${this.id} is already closed as ${how}, by ${who}${note === undefined ? "" : `: ${note}`}`
   }

@@ -38,7 +38,7 @@ export interface UnsettledWrite extends StoredCall {
   /** When the write got its entry. For an undo without an end, this is its time limit, which may not have come yet. */
   readonly at: number
   /** Present if the write was kept for a final call that does not count after all, and says why: see `finals.ts`. */
-  readonly whyKeptInVain?: string
+  readonly whyMayBeUnneeded?: string
   /** The run of that final call. */
   readonly keptForFinalRun?: StoredRun
 }

@@ -32,7 +32,7 @@ export const listRetries = (ticks: ReadonlyArray<Json>): ReadonlyArray<StoredRet
 export const isKept = ({ run }: RunEvents, { without = [] }: KeptTick): boolean => !without.includes(run)
 
 /** Empties the ticks that a retry has set aside. Every log applies this to what it has read, and the stored rows never change. */
-export const applyRetries = (stored: ReadonlyArray<Json>): ReadonlyArray<Json> => {
+export const blankOutRetriedTicks = (stored: ReadonlyArray<Json>): ReadonlyArray<Json> => {
   const ticks = asTicks(stored)
   // the interface of a log accepts any JSON as a tick
   const retries = ticks.filter((tick) => Object(tick).retry !== undefined)

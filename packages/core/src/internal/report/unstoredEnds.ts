@@ -43,7 +43,7 @@ export class UnstoredEnds {
    * Called when the process has ended. An attempt gets an end only if its run was suspended, or its handler never
    * began.
    */
-  endProcess(isSuspended: boolean): void {
+  endProcess({ isSuspended }: { readonly isSuspended: boolean }): void {
     for (const node of this.openAttempts)
       if (isSuspended || this.run.calls.at(node).history.recoveryState === "notBegun") this.writeEnd(node, "stopped")
     this.openAttempts.clear()

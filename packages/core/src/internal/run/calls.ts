@@ -39,7 +39,10 @@ export class Calls {
     return this.plan.calls().map(({ index }) => this.at(index))
   }
 
-  /** The number of the attempt that waits for a permit. A call that was answered continues its attempt. */
+  /**
+   * The number of the attempt that waits for a permit. A call that returns to the queue in the middle of an attempt, as
+   * after a person's answer, keeps its number.
+   */
   queuedAttempt(index: number): number {
     const call = this.unpacked[index]
     return call === undefined ? 1 : call.attempts + (call.isRunning ? 0 : 1)

@@ -2,7 +2,8 @@
  * Finds the options that a function does not have. `node` runs TypeScript without checking it.
  *
  * - **A lost safeguard is refused.** That is an approval, a rule or a budget, misspelt or in the wrong place.
- * - **Unless the application enforces it.** That shows only when a plan runs: see `engine/questions/ownFields.ts`.
+ * - **Unless the application enforces that safeguard itself.** We learn that only when a plan runs: see
+ *   `engine/questions/ownFields.ts`.
  * - **Anything else gets a warning**, because programs that pass it work.
  */
 import { warnOnce } from "../mistakes.ts"
@@ -72,6 +73,7 @@ const toLowerCaseLetters = (key: string): string => key.toLowerCase().replace(/[
 
 const findSafeguard = (key: string): Safeguard | undefined => {
   const letters = toLowerCaseLetters(key)
+  // "approved" is one typo away from "approver", but is a common field of ordinary data
   if (letters === "approved") return undefined
   return safeguards.find(({ aliases, name }) => aliases.test(letters) || isTypo(letters, name.toLowerCase()))
 }

@@ -7,7 +7,7 @@ import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Predicate from "effect/Predicate"
-import { handlerPrefix, isProviderKey } from "../provider/assumptions.ts"
+import { handlerPrefix, isModelProviderService } from "../provider/assumptions.ts"
 
 type Services = Context.Context<never>
 
@@ -25,7 +25,7 @@ const makeDifferenceFinder =
       // the writes of a transaction that has ended may have been rolled back
       if (isTransactionKey(key)) return before.get(key) !== now.get(key)
       // an incidental service only steers or observes a run
-      return !isIncidentalService(key) && !isProviderKey(key) && !isSame(before.get(key), now.get(key))
+      return !isIncidentalService(key) && !isModelProviderService(key) && !isSame(before.get(key), now.get(key))
     })
 
 /** The key of a service that is not equal in both. */

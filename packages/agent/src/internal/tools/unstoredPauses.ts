@@ -4,9 +4,9 @@ import * as Effect from "effect/Effect"
 
 /**
  * Keeps an effect's timeouts and retry delays out of the log, because a replay may not repeat them. `Session.run` stores
- * a pause only if the sleeping fiber's context contains the job, so we sleep with an empty context.
+ * a sleep only if the sleeping fiber's context contains the job, so we sleep with an empty context.
  */
-export const withUnstoredPauses = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+export const withUnstoredSleeps = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.clockWith((clock) =>
     Effect.provideService(effect, Clock.Clock, {
       currentTimeMillisUnsafe: () => clock.currentTimeMillisUnsafe(),

@@ -77,8 +77,8 @@ export class WorkFailurePolicy {
   scheduleRetry({ message }: UserFailure, tool: string | undefined): LogEffect<Reschedule | undefined> {
     const { failures } = this.workItem
     if (failures < failuresPerReport)
-      return Effect.succeed({ dueInMillis: Math.min(1_000 * 2 ** failures, 5_000), acknowledgesRequests: true })
-    const reschedule = failures < maxFailures ? { dueInMillis: 60_000, acknowledgesRequests: true } : undefined
+      return Effect.succeed({ dueInMillis: Math.min(1_000 * 2 ** failures, 5_000), marksRequestsServed: true })
+    const reschedule = failures < maxFailures ? { dueInMillis: 60_000, marksRequestsServed: true } : undefined
     const mustReport = failures % failuresPerReport === 0 || reschedule === undefined
     const report = mustReport ? this.addInboxEntry(tool, "the application keeps failing", message, true) : Effect.void
     return Effect.as(report, reschedule)
@@ -112,16 +112,16 @@ export class WorkFailurePolicy {
     return Effect.gen({ self: this }, function* () {
       const { failures, session } = this.workItem
       const { _tag } = error.reason
-      const reschedule = { dueInMillis: 5_000, acknowledgesRequests: false }
+      const reschedule = { dueInMillis: 5_000, marksRequestsServed: false }
       if (_tag === "Replaced") return reschedule
       if (_tag === "Full" || failures > 0) failResponses()
       if (failures % failuresPerReport === 0) yield* logError(`the chat ${session} waits, because ${error.message}`)
       if (_tag === "NewerSchema") return { ...reschedule, errorForThisProcess: error }
       if (isTransientLogError(error)) return reschedule
-      if (failures === 0) return { dueInMillis: 0, acknowledgesRequests: true }
+      if (failures === 0) return { dueInMillis: 0, marksRequestsServed: true }
       return yield* Effect.orElseSucceed(this.reportPermanentFailure(error.message), () => ({
         dueInMillis: 60_000,
-        acknowledgesRequests: true
+        marksRequestsServed: true
       }))
     })
   }

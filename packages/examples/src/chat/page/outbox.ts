@@ -181,7 +181,7 @@ export class Outbox {
       return new Response("")
     }
     const { readable, writable } = new TransformStream()
-    const onEnd = () => void this.openResponses--
+    const onEnd = () => this.openResponses--
     this.openResponses++
     body!.pipeTo(writable).then(onEnd, onEnd)
     return new Response(readable)

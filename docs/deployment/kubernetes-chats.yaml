@@ -25,7 +25,7 @@ spec:
             - secretRef: { name: chats }
           ports:
             - { name: http, containerPort: 3000 }
-          # enough for 200 replies at once: see "Memory" in production.md
+          # enough for 200 replies at once: see "Several instances" in chat.md
           resources:
             requests: { memory: 512Mi }
             limits: { memory: 1Gi }

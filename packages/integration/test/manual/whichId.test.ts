@@ -1,5 +1,5 @@
 /**
- * Plays every cell of the table "A double click, a kill or a Stop" in docs/requests.md. A model sends one mail, and then answers.
+ * Plays every cell of the table "A double click, a kill or a Stop" in docs/batches.md. A model sends one mail, and then answers.
  */
 import { assert, it } from "@effect/vitest"
 import { Agent, AiTools, Chat, ScriptedModel } from "@toolscope/agent"
@@ -99,7 +99,7 @@ const crash = Effect.fn(function* (row: string) {
   return count(Math.max(...counts))
 })
 
-const lines = readFileSync(`${root}docs/requests.md`, "utf8").split("\n")
+const lines = readFileSync(`${root}docs/batches.md`, "utf8").split("\n")
 const alone = <A, E, R>(story: Effect.Effect<A, E, R>) => Effect.provide(Effect.scoped(story), Log.layerMemory)
 
 it.live.each([...Object.keys(requests), inChat])("the manual says what happens under %s", (row) =>

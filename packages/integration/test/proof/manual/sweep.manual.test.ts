@@ -162,7 +162,7 @@ it.each<Raced>([
   },
   {
     name: "a sub-agent",
-    code: codeOf("pipelines", "const Guide", "console.log("),
+    code: codeOf("agents", "const Guide", "console.log("),
     actors: '{ user: Effect.provide(Travel.run("A day in Oslo?"), model) }',
     holds: answers("Go and see the opera.")
   },

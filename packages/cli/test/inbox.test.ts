@@ -98,7 +98,7 @@ it("finds sessions by their inner calls, and names the loose ends of a deleted o
   )
   assert.include(
     (await run("sessions", "delete", "direct")).stdout,
-    `with these loose ends:\n  ${id} in session direct: refund`
+    `with these inbox entries:\n  ${id} in session direct: refund`
   )
   assert.deepStrictEqual(await sessions("--kind", "doubt"), ["composed", "plain"])
 })

@@ -229,7 +229,7 @@ describe("sessions", () => {
       )
       expect(told).not.toContain("4242")
     }
-    expect(text).toMatch(/^loose end \w+ in session chat-1042: refund/m)
+    expect(text).toMatch(/^inbox entry \w+ in session chat-1042: refund/m)
     expect(html).toMatch(/<h1>.*?pill doubt">1 loose end/)
   })
 

@@ -53,7 +53,10 @@ it("two routes on PostgreSQL pay each order once, and retention deletes their tu
   await expect
     .poll(async () => (await toolscope(retention)).stdout, { interval: 4_000, timeout: 60_000 })
     .toContain("spared 1 with an open inbox entry")
-  assert.include((await toolscope([...retention, "--no-keep-open"])).stdout, "deleted 1 session, with these loose ends")
+  assert.include(
+    (await toolscope([...retention, "--no-keep-open"])).stdout,
+    "deleted 1 session, with these inbox entries"
+  )
 }, 120_000)
 
 it("a script continues its message after a kill, and pays once", async () => {

@@ -67,7 +67,8 @@ const store = Effect.fnUntraced(function* ({ by, stories }: Visit, entry: Inbox.
   else if (action !== "answer" && action !== "deny") {
     const result = action === "happened" ? yield* resultOf(stories, entry, form) : undefined
     yield* Inbox.close(log, id, action, { by, session, note: note === "" ? undefined : note, result })
-  } else if (question === undefined) yield* wrong("This entry is a loose end: close it, or have it tried again.")
+  } else if (question === undefined)
+    yield* wrong("This inbox entry is not a question: close it, or have it tried again.")
   else if (action === "deny") yield* Session.deny(log, session, question.id, { by, reason: note })
   else yield* Session.answer(log, session, question.id, yield* answerOf(question, form), { by })
 })

@@ -15,7 +15,7 @@ const readStarter = (file: string): string => readUnindented(`packages/examples/
 
 it("each excerpt of the guide stands in the file that it names", () => {
   const excerpts = [...readUnindented("docs/route.md").matchAll(/^```typescript\n(.*)\n([^]*?)^```/gm)]
-  assert.isAbove(excerpts.length, 5)
+  assert.isAbove(excerpts.length, 3)
   for (const [, title, code] of excerpts) assert.include(readStarter(title!.replace("// ", "")), code!)
 })
 
@@ -59,7 +59,7 @@ it.each([
   ["a request", Contract.request(), [1, 2, 2]],
   ["an identity", Contract.request({ identity: ["order"] }), [1, 1, 2]],
   ["Contract.once", Contract.once(["order"]), [1, 1, 1]]
-])("the guide's table of mails is right for %s", async (_, contract, mails) => {
+])("%s limits the mails after a lost response, in one chat and in two chats", async (_, contract, mails) => {
   const afterLoss = await countMails(contract, "lost", ["a", "b"])
   const inOneChat = await countMails(contract, "arrives", ["a", "a"])
   const inTwoChats = await countMails(contract, "arrives", ["a", "b"])

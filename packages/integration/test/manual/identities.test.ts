@@ -8,10 +8,10 @@ import { comments, pages, root, withFrameworks } from "./programs.ts"
 const filesIn = (page: string): ReadonlyArray<string> =>
   readFileSync(root + page, "utf8").match(/^```(?:tsx|ts .+)\n[^]*?^```/gm) ?? []
 
-/** Blocks that are files of one application. production.md deploys the application of chat.md, with its tools. */
+/** Blocks that are files of one application. */
 const applications = globSync("docs/*.md", { cwd: root }).map((name) => ({
   name,
-  code: [name, ...(name.endsWith("production.md") ? ["docs/chat.md"] : [])].flatMap(filesIn).join("\n")
+  code: filesIn(name).join("\n")
 }))
 
 const identities = /\bonce\(\s*\[([^\]]*)\]|\bidentity: \[([^\]]*)\][^}]*\bonce: true/g

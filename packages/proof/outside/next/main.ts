@@ -24,7 +24,7 @@ const run = (cwd: string, command: string, ...args: ReadonlyArray<string>) =>
   execFileSync(command, args, { cwd, env, stdio: ["ignore", "inherit", "inherit"] })
 const read = (path: string) => readFileSync(join(root, path), "utf8")
 
-const manual = read("docs/chat.md") + read("docs/production.md")
+const manual = read("docs/chat.md")
 
 /** The journey needs the demo's page and its slow tools, so those of the manual move to a folder of their own. */
 const ofManual = Object.fromEntries(

@@ -5,7 +5,7 @@ import { request } from "@toolscope/testing/promise"
 import assert from "node:assert"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { root, write } from "../programs.ts"
+import { payments, root, write } from "../programs.ts"
 
 export type Edit = readonly [from: string | RegExp, to: string]
 
@@ -41,18 +41,20 @@ const withContract = (code: string): string => {
   return code.replace(line, `import { Clock } from "effect"\n${contract}`)
 }
 
-const headings: Readonly<Record<string, string>> = {
-  "ai-sdk": "## Pay from your loop",
-  batches: "## A batch that writes",
-  chat: "## An agent in a script",
-  "effect-ai": "## Pay from your loop",
-  promises: "## Book, then pay",
-  services: "## The whole recipe"
+/** The page of each recipe, and the heading under which it stands. */
+const places: Readonly<Record<string, readonly [file: string, heading: string]>> = {
+  "ai-sdk": [payments, "## A loop on the AI SDK"],
+  batches: ["docs/batches.md", "## A batch that writes"],
+  chat: [payments, "## A chat"],
+  "effect-ai": [payments, "## A loop on effect/ai"],
+  promises: [payments, "## A checkout with promises"],
+  services: ["docs/duplicates.md", "## Book, then pay"]
 }
 
 export const load = async (page: string, edit?: Edit): Promise<Recipe> => {
-  const text = readFileSync(join(root, `docs/${page}.md`), "utf8")
-  const printed = withContract(new RegExp(`^${headings[page]}$[^]*?^\`\`\`ts\n([^]*?)^// Try it`, "m").exec(text)![1]!)
+  const [file, heading] = places[page]!
+  const text = readFileSync(join(root, file), "utf8")
+  const printed = withContract(new RegExp(`^${heading}$[^]*?^\`\`\`ts\n([^]*?)^// Try it`, "m").exec(text)![1]!)
   const edited = edit === undefined ? printed : printed.replace(...edit)
   assert(edit === undefined || edited !== printed, `the recipe of ${page} has no ${edit?.[0]}`)
   const body = edited.replace(imports, "").replaceAll(/^export /gm, "")

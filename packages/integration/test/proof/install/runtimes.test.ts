@@ -207,7 +207,7 @@ describe("in workerd", () => {
     const parts = [{ type: "text-start", id: "1" }, { type: "text-delta", id: "1", delta: "Hello." }, { type: "text-end", id: "1" }, { type: "finish", finishReason: { unified: "stop" }, usage }]
     const model = new MockLanguageModelV4({ doStream: async () => (console.log("ASKED"), await scheduler.wait(3_000), { stream: ReadableStream.from(parts) }) })`
 
-  it("the manual's Worker pays once from two isolates, and neither takes over the other's running chat", async () => {
+  it("the manual's Worker issues one receipt from two isolates, and neither takes over the other's running chat", async () => {
     await using postgres = await startPostgres()
     using network = await startNetwork(postgres.newDatabase())
     const { code } = pages.find(({ code, name }) => name.includes("install") && code.includes("openLogFrom"))!

@@ -1,5 +1,6 @@
 /**
- * Sweeps the manual's examples that pay or book. Their definitions come from the pages, and what they print is their ledger.
+ * Sweeps the manual's examples that pay or book, and those of recipes/payments.md. Their definitions come from the pages,
+ * and what they print is their ledger.
  */
 import { assert, it } from "@effect/vitest"
 import { Sweep } from "@toolscope/testing"
@@ -11,7 +12,7 @@ import { readFileSync } from "node:fs"
 import { isDeepStrictEqual } from "node:util"
 import { useVirtualTime } from "../../../../../scripts/vitest/virtualClock.ts"
 import { modelOf } from "../../../../examples/src/chat/model.ts"
-import { root, write } from "../../manual/programs.ts"
+import { payments, root, write } from "../../manual/programs.ts"
 
 useVirtualTime()
 
@@ -23,7 +24,8 @@ interface Example {
 
 /** The code block of a page that contains `mark`, up to `end`. */
 const codeOf = (page: string, mark: string, end = "```"): string => {
-  const blocks = readFileSync(`${root}docs/${page}.md`, "utf8").match(/(?<=^```ts.*\n)[^]*?^```/gm)!
+  const file = page === "payments" ? payments : `docs/${page}.md`
+  const blocks = readFileSync(root + file, "utf8").match(/(?<=^```ts.*\n)[^]*?^```/gm)!
   const block = blocks.find((block) => block.includes(mark) && block.includes(end))
   assert.isDefined(block, `${page} has no example with ${mark} and ${end}`)
   return block.slice(0, block.indexOf(end))
@@ -60,7 +62,7 @@ const leavesNothing = ({ size }: Example, _: unknown, { looseEnds }: Sweep.After
 it.each([
   // skips the bank's 429, so that every further request is a payment
   [
-    "jobs",
+    "payments",
     "let requests",
     "const Checkout",
     "(requests++, Fanout.call(Pay, { order: 1042 }))",
@@ -68,9 +70,10 @@ it.each([
     atMost(1)
   ],
   ["tools", "const receipts", "console.log(", "Fanout.run(plan)", "receipts.size", atMost(1)],
-  ["../README", "const seen", "const Checkout", "Fanout.call(Pay, { order: 1042 })", "seen.charges", atMost(1)],
+  ["payments", "const seen", "const Checkout", "Fanout.call(Pay, { order: 1042 })", "seen.charges", atMost(1)],
+  ["../README", "const sent", "const Trip", "Fanout.call(Book)", "sent.bookings", atMost(1)],
   [
-    "undo",
+    "payments",
     "const RefundOrder",
     "const approveAll",
     'Fanout.call(RefundOrder, { id: "A-17" })',
@@ -85,14 +88,14 @@ it.each([
     "rooms.size",
     leavesNothing
   ]
-] as const)("%s survives every fault", async (page, mark, end, started, size, invariant) => {
+] as const)("%s (%s) survives every fault", async (page, mark, end, started, size, invariant) => {
   const setup = Effect.sync(await load(codeOf(page, mark, end), started, size))
   await Effect.runPromise(Sweep.everyFault({ setup, start, invariant }, quiet))
 })
 
 it.each([
   [
-    "approvals",
+    "payments",
     "const refund",
     "({ run }) => run(call(refund, { order: 'A-3', euros: 800 }), { approval: 'always' })",
     "0",
@@ -105,7 +108,7 @@ it.each([
     "rooms.size",
     atMost(0)
   ]
-] as const)("%s survives every fault", async (page, mark, started, size, invariant) => {
+] as const)("%s (%s) survives every fault", async (page, mark, started, size, invariant) => {
   await Promises.everyFault(
     { setup: await load(codeOf(page, mark, "const report"), started, size), start, invariant },
     quiet
@@ -181,7 +184,7 @@ it.each<Raced>([
   },
   {
     name: "a double click under once",
-    code: `import { Log, Session } from "@toolscope/core"\n${codeOf("../README", "const seen", "const Checkout")}
+    code: `import { Log, Session } from "@toolscope/core"\n${codeOf("payments", "const seen", "const Checkout")}
       const log = Log.memory(), click = (id) => Session.run(Fanout.call(Pay, { order: 1042 }), { id, log })`,
     actors: '{ user: click("1"), again: click("2") }',
     size: "seen.charges",

@@ -1,5 +1,5 @@
 /**
- * Each payment recipe of the manual passes a strict sweep as it is printed, and fails without one of its lines. The shop's ledger judges.
+ * Each payment recipe, of the manual or of recipes/payments.md, passes a strict sweep as it is printed, and fails without one of its lines. The shop's ledger judges.
  */
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Log } from "@toolscope/core"

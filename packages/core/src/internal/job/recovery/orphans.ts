@@ -258,7 +258,7 @@ const hasProbe = (contract: Contract.Contract): boolean => contract.effect !== "
 const isStillWanted = (live: LiveRun, call: CallFacts): boolean =>
   (Decision.decision(live.run.decisionState, call.spec.index) === undefined &&
     Decision.phase(live.run.decisionState, call.spec.index) !== "stopping") ||
-  heldWritesOf(live).awaitsEnd(live, call)
+  heldWritesOf(live).mayHoldAnyCall(live, call)
 
 /** Nothing is decided before this undo is over, so that the outcome of the call says whether anything remains. */
 const endAfterUndo = (live: LiveRun, call: CallFacts): void => {

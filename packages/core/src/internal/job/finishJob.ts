@@ -5,7 +5,8 @@
  * right after its payment service has answered 503. That job has **failed only for now**: it stores no status, so its
  * next execution tries the payment again. `retry/outage.ts` decides which failures are temporary.
  *
- * To *halt* a job means that this process stores nothing more for it.
+ * To *halt* a job means that this process stores nothing more for it. A *nested job* is a `Session.run` inside the code
+ * of another job. Unlike a child job, it runs in place, and throws `Suspended` into that code when it waits.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -42,14 +43,16 @@ export const finishJob = (
   const error = cause && Cause.squash(cause)
   const awaitsNestedJob = status === "open" && error instanceof Suspended
   if (awaitsNestedJob) job.time.storeRestForNestedJob(error.session)
-  // A nested job's `Suspended` interrupts a timeout around it. If this job now waits for that one, we have dropped the
-  // tick that ends that timeout, so that it continues later. No tick may follow a dropped one.
+  // A nested job's `Suspended` interrupts a timeout around it. If the log stored the end of that timeout's sleep, the
+  // timeout would begin again in each run. So `heldSleepEnds` keeps such ticks back until now. If this job waits for the
+  // nested one, the line above has dropped them, and no tick may follow a dropped one. Otherwise `release` stores them.
   if (store.heldSleepEnds.hasDropped) return lifecycle.advanceTo("halted")
   store.heldSleepEnds.release()
 
   const resultOrder = job.replay.jobOrder
   if (failureForNow !== undefined) {
-    // Store no status, so that the job stays unfinished. The halt keeps `failedForNow` in the last tick.
+    // Store no status, so that the job stays unfinished. Its next run looks for this failure in the last tick, so halt
+    // before anything else is stored.
     store.storeFailureForNow(failureForNow.from, now)
     lifecycle.advanceTo("halted")
     job.failureForNow = failureForNow
@@ -58,8 +61,10 @@ export const finishJob = (
   // store no status if the code exits before the replay has delivered all stored results: runs may still be unfinished
   if (!resultOrder.hasCaughtUp) return
   if (status === "open") {
-    // This log does not show that wait, so the inbox would take the job for abandoned. An empty tick prevents that.
-    if (awaitsNestedJob && job.scopes.onNestedJobSuspended()) store.append([], now)
+    // A job with unfinished writes has a row with a heartbeat, which `scopes` keeps. This log does not show the wait for
+    // a nested job, so the inbox would take the job for abandoned. An empty tick removes that row.
+    const mustRemoveHeartbeatRow = awaitsNestedJob && job.scopes.onNestedJobSuspended()
+    if (mustRemoveHeartbeatRow) store.append([], now)
     return
   }
   store.storeStatus(status, now)
@@ -72,6 +77,7 @@ export const finishJob = (
 /** Ends the polls, timers and heartbeats that have accompanied the code. */
 const stopBackgroundWork = (job: Job): void => {
   job.runs.stopPolling()
+  // the poll that asks whether a held call may be tried again
   job.heldWrites.holds.stopWatching()
   job.time.finish()
   job.stopRequests.stopPolling()
@@ -103,6 +109,7 @@ export const searchForTemporaryFailure = (
   const wasFinishedBefore = !store.hasAppended && statusIn(snapshot.ticks) !== "open"
   const mayBeTemporary = outage.mayHaveFailedForNow || outage.isCausedByTimeout(cause)
   if (endsAnyway || !areAllRunsOver || wasFinishedBefore || !mayBeTemporary) return undefined
-  const search = Effect.andThen(store.flushIfAppended(), outage.judgeFailure(job.home, cause, snapshot.length))
+  const { home: logAndId } = job
+  const search = Effect.andThen(store.flushIfAppended(), outage.judgeFailure(logAndId, cause, snapshot.length))
   return Effect.orElseSucceed(job.guardLogRequest(search, job.engine.clock), () => undefined)
 }

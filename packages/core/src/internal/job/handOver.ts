@@ -1,10 +1,10 @@
 /**
- * Leaves an unfinished job to its next owner: the process that opens its log next.
+ * Leaves an unfinished job to the next process that opens its log.
  *
  * Say a deploy shuts this process down while a job pays. The payment gets `drain` to end, and its result is stored.
- * The job's next call does not start here. The next owner replays the job up to that call, and makes it.
+ * The job's next call does not start here. The next process replays the job up to that call, and makes it.
  *
- * - **A handover starts nothing.** Running work gets time to end, and the rest is left to the next owner. The code
+ * - **A handover starts nothing.** Running work gets time to end, and the rest is left to the next process. The code
  *   waits at its next fan-out until we interrupt it.
  *
  * The job's phase moves from `handingOver` to `ended` when its code is interrupted, and to `halted` once nothing more
@@ -23,7 +23,7 @@ type CodeFiber = Fiber.Fiber<unknown, unknown>
 /**
  * Waits for the running calls, suspends the runs, interrupts the code, waits for the undos, flushes and halts.
  *
- * Attempts that take longer than `millis` to end become orphans: the next owner must find out whether they have acted.
+ * Attempts that take longer than `millis` to end become orphans: the next process must find out whether they have acted.
  */
 export const handOverJob = (job: Job, codeFiber: CodeFiber, millis: number): Effect.Effect<void> => {
   const handover = job.lifecycle.beginHandover()
@@ -55,7 +55,8 @@ export const handOverJob = (job: Job, codeFiber: CodeFiber, millis: number): Eff
     Effect.andThen(timeoutDetached(Fiber.awaitAll(runningUndos), millis)),
     Effect.andThen(Effect.ignore(flushAndHalt)),
     Effect.andThen(() => {
-      // a request of ours may land after the next owner has undone it, and `overtaken` then repeats that undo
+      // A write that we have cut off may reach its service only after the next process has undone it. Only we learn when
+      // that is. So tell `overtaken` that the job is no longer ours, and it repeats the undo of each such write.
       job.overtaken.markReplaced()
       return Effect.asVoid(job.overtaken.awaitRepeatedUndos)
     })
@@ -63,7 +64,7 @@ export const handOverJob = (job: Job, codeFiber: CodeFiber, millis: number): Eff
 }
 
 /**
- * Call this before the job leaves the process. If it has slept for ten minutes of an hour, the next owner must not
+ * Call this before the job leaves the process. If it has slept for ten minutes of an hour, the next process must not
  * start that hour again. So a job with open runs stores an empty tick, by which its sleeps and deadlines keep that time.
  */
 export const storeElapsedTime = (job: Job): void => {
@@ -81,11 +82,14 @@ export const storeElapsedTime = (job: Job): void => {
  */
 export const endRehearsal = (job: Job, codeFiber: CodeFiber): Effect.Effect<void> => {
   job.lifecycle.advanceTo("ended")
+  // This delivers all results that still wait for their turn in the replay. It calls the function just before that, or
+  // the code would continue with those results.
   job.replay.jobOrder.end(() => codeFiber.interruptUnsafe())
   job.lifecycle.endPostponed()
   return Effect.map(interruptAndAwaitFinalizers(job, codeFiber, 0), () => job.lifecycle.advanceTo("halted"))
 }
 
+/** Waits for the code's finalizers, but not for ever. `home` is where the job is stored: its log, and its id. */
 const interruptAndAwaitFinalizers = (job: Job, codeFiber: CodeFiber, millis: number): Effect.Effect<void> =>
   Effect.map(awaitFinalizers(codeFiber, job.home.id, millis), (hasExited) => {
     // `finishJob` comes only after the exit, so until then we would keep watching for a replay that stands still

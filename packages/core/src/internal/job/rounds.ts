@@ -1,8 +1,12 @@
 /**
- * Ends a round of a job (`data/rounds.ts`), and plans the move of its history. The runner and its SQL log carry that out.
+ * Ends a round of a job (`data/rounds.ts`), and plans the move of its history. The runner and its SQL log carry that
+ * out.
  *
- * - **The job never ends in between.** The round halts without a status, so senders, parents and the line of its key
- *   notice nothing.
+ * Say a job polls a feed for months, and returns `Program.again` after each pass. Its ticks and inbox records then move
+ * to a finished session, the *past round*, and the job starts again with one tick, so that its replays stay short.
+ *
+ * - **The job never ends in between.** The round halts without a status. So nobody notices: neither the senders of
+ *   signals, nor its parents, nor the jobs that wait behind it under the option `key`.
  * - **Moved or replayed.** After a crash before the move, a replay of the round returns `again` once more.
  */
 import * as Effect from "effect/Effect"
@@ -19,7 +23,10 @@ import { roundIn } from "../log/rounds.ts"
 import { childOfSignal, listSignals, listTakenSignals } from "../log/signalMail.ts"
 import { findReplayableJob } from "./signals/awaitSignal.ts"
 
-/** The round of the job whose code runs, unless that is its first. Its log is newer than what the runner has read before. */
+/**
+ * The round of the job whose code runs, unless that is its first. Prefer this to what the runner has read before it
+ * opened the job, because another process may have begun a round in between.
+ */
 export const currentRound: Effect.Effect<Tick["round"]> = Effect.map(
   Effect.fiber,
   (fiber) => findReplayableJob(fiber)?.snapshot.ticks[0]?.round
@@ -44,7 +51,7 @@ export interface RoundChange {
   readonly lastTick: Tick
   /** Begins the next round. */
   readonly firstTick: Tick & { readonly format: number }
-  /** The entries of the job's mailbox that no later round may take. */
+  /** The names of the signals in the job's mailbox that no later round may take. */
   readonly usedEntries: ReadonlyArray<string>
   /** The names of the inbox records that stay with the job. */
   readonly keptRecords: ReadonlyArray<string>
@@ -58,27 +65,35 @@ interface HaltedJob {
 }
 
 /** A crash may have left a signal that the round has taken. And the end of a child concerns only the wait that asked for it. */
-const listUsedEntries = ({ mail, ticks }: HaltedJob): ReadonlyArray<string> => {
+const listUsedSignals = ({ mail, ticks }: HaltedJob): ReadonlyArray<string> => {
   const taken = new Set(listTakenSignals(ticks).map(({ entry }) => entry))
   const used = listSignals(mail).filter(({ entry, name }) => taken.has(entry) || childOfSignal(name) !== undefined)
   return used.map(({ entry }) => entry)
 }
 
-/** A signal that the job cannot read stays in its mailbox. So its entry stays too, or each round would alert again. */
+/**
+ * A signal that the job cannot read stays in its mailbox, and has an inbox entry. That entry must stay too, or each round
+ * would alert again. Such entries are stored as records of the kind `stalled`. We keep all of those, and every record
+ * about one of them, such as its closing.
+ */
 const listKeptRecords = ({ id, inboxRecords }: HaltedJob): ReadonlyArray<string> => {
-  const entries = new Set(listStalls(id, new InboxRecords(inboxRecords)).map((stall) => stall.id))
+  const keptEntryIds = new Set(listStalls(id, new InboxRecords(inboxRecords)).map((stall) => stall.id))
+  // a record is stored as mail, whose field `question` has its name: its kind, a space, and what it is about
   return inboxRecords
     .map(({ question: name }) => name)
     .filter((name) => {
       const [kind, subject = ""] = name.split(" ")
-      return kind === "stalled" || entries.has(subject)
+      return kind === "stalled" || keptEntryIds.has(subject)
     })
 }
 
 /** `input` is that of the next round, as text. */
 export const planRoundChange = (halted: HaltedJob, input: string, time: number): RoundChange => {
   const { id, ticks } = halted
+  // What only a first tick stores: the job's user (`job`) or that it has none (`isUnowned`), the random part of its
+  // idempotency keys (`salt`), and the seed of its `Random`.
   const { isUnowned, job, round, salt, seed } = ticks[0]!
+  // the name of the `Program` that runs the job, which any tick may store: the latest counts
   const keeper = ticks.findLast((tick) => tick.keeper !== undefined)?.keeper
   const nextRound = {
     number: roundIn(ticks) + 1,
@@ -101,7 +116,7 @@ export const planRoundChange = (halted: HaltedJob, input: string, time: number):
       rules: currentRules,
       round: nextRound
     },
-    usedEntries: listUsedEntries(halted),
+    usedEntries: listUsedSignals(halted),
     keptRecords: listKeptRecords(halted)
   }
 }

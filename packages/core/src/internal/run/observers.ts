@@ -8,8 +8,11 @@ import type { CallFacts } from "./facts.ts"
 export interface Trace {
   readonly queued: (node: number, attempt: number) => void
   readonly started: (call: CallFacts, reserved: Amounts | undefined) => void
+  /** One attempt has ended. Its call may get another. */
   readonly attemptOver: (event: Over, call: CallFacts, attempt: number) => void
+  /** The fiber that waited for the run is gone, so nobody will get its result. */
   readonly abandoned: (reason: StopReason) => void
+  /** An atomic scope around the run has failed, so the run's writes are to be undone. */
   readonly discarded: (note: Discarded) => void
   readonly decided: (node: number) => void
   readonly stopRequested: (call: CallFacts, reason?: StopReason) => void
@@ -19,7 +22,9 @@ export interface Trace {
 }
 
 /**
- * Follows the calls of a run, and picks those that need a start check. `engine/steps/screen.ts` implements this.
+ * Screens the calls of a run: it picks those that must be checked before their first attempt, such as a model's write
+ * that may be a duplicate. Such a check may wait for an equal call, so this also follows the calls that run.
+ * `engine/steps/screen.ts` implements this.
  */
 export interface StartScreen {
   /** Whether a call that is ready to start must be checked first. The log stores the answer for replays. */
@@ -27,5 +32,6 @@ export interface StartScreen {
   readonly onStarted: (call: CallFacts) => void
   /** The call waits for a person, or for its retry. */
   readonly onPaused: (call: CallFacts) => void
+  /** The call gets no further attempt. It settles at the end of this instant, or later. */
   readonly onOver: (call: CallFacts) => void
 }

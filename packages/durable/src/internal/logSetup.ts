@@ -30,7 +30,10 @@ export interface LogSetup {
   readonly hasInboxIndex: boolean
   /** Absent if the log is read-only, or lacks the tables for writes and the column `marks` of `toolscope_ticks`. */
   readonly writeIndex: SqlWriteIndex | undefined
-  /** Whether `toolscope_work` exists, and with it the columns for a session's format in `toolscope_sessions`. */
+  /**
+   * Whether `toolscope_work` exists, which lists the chats that run or are due. Its migration also adds the columns for
+   * a session's format to `toolscope_sessions`, so this tells whether the log stores formats.
+   */
   readonly hasWorkTable: boolean
   /** Records, once, that the log may now have sessions which the earliest releases cannot read. */
   readonly recordUpgrade: Effect.Effect<void, SqlError>
@@ -40,7 +43,8 @@ export interface LogSetup {
 
 /**
  * The returned function turns tracing off, and makes any failure a `LogError`. On PostgreSQL, it also records that the
- * fiber waits for the log. On SQLite, it runs `checkWal` before and after the operation.
+ * fiber waits for the log. On SQLite, it runs `checkWal` before and after the operation. That fails if another process
+ * has removed the write-ahead log, in which case a commit would seem to succeed, and be lost.
  */
 export const makeAsLogOperation = (
   usesPostgres: boolean,
@@ -58,7 +62,7 @@ export const makeAsLogOperation = (
 /** Whether the index of writes exists, and our database role may read it. A read-only role may lack that right. */
 export const canReadWriteIndex = Effect.gen(function* () {
   const sql = yield* SqlClient.SqlClient
-  const hasTables = yield* prepareTables(writeTables, true)
+  const hasTables = yield* prepareTables(writeTables, /* isReadOnly */ true)
   if (hasTables) yield* retryTransient(sql`SELECT 1 FROM toolscope_writes LIMIT 0`)
   return hasTables
 }).pipe(Effect.catchIf(isPermissionDenied, () => Effect.succeed(false)))
@@ -70,6 +74,8 @@ export const adaptClient = Effect.gen(function* () {
   const sql = yield* SqlClient.SqlClient
   const schema = yield* NamedSchema
   yield* checkClient(sql)
+  // After a failover, a pooled connection may lead to a read-only server. `reserveDroppingReaders` reserves a connection
+  // as usual, but drops it from the pool once it has refused a write.
   return isPostgres(sql)
     ? yield* withTimeLimits(sql, reserveDroppingReaders(sql), (text) =>
         bypassQueryCache(qualifyWithSchema(text, schema))

@@ -6,6 +6,10 @@
  *
  * The column `session` names the mailbox. That is the id of a session, or a name derived from it, as for the inbox's
  * records or a page of a chat's events.
+ *
+ * After the restore of a backup, an operator may *hold* a session (`holds.ts`), so that it repeats no write that the log
+ * has forgotten. Its mailbox then refuses whatever would let the job proceed: a message, or a *consent*, which is any
+ * answer but a denial.
  */
 import { IsPoll } from "@toolscope/core/internal/shared/store"
 import { type MailName, packedPageEntryName, makeMailEntry } from "@toolscope/core/internal/shared/chats"
@@ -65,8 +69,8 @@ export const makeMailRows = (
     )
 
   /**
-   * Reads a mailbox. An encrypted log stores the claims of `Contract.once` under a secret name and a key of their
-   * own.
+   * Reads a mailbox. Each identity under `Contract.once` has one for its *claims*, which say which calls have begun
+   * that write. An encrypted log stores those under a secret name and a key of their own.
    */
   const readMailbox = (session: string): Effect.Effect<ReadonlyArray<Mail>, SqlError | LogError> =>
     encryptedClaims !== undefined && session.endsWith(claimsSuffix)
@@ -90,7 +94,7 @@ export const makeMailRows = (
     return Effect.flatMap(
       selectMailByNames<MailRow & { readonly session: string }>(sql, "session, question, asked, body", names),
       (rows) => {
-        // of two replies to one question, a job reads the later one
+        // A question that was asked again has another time, and so may have a second answer. A job reads the later one.
         const oldestFirst = rows.toSorted((a, b) => Number(a.asked) - Number(b.asked))
         const rowsBySession = Map.groupBy(oldestFirst, ({ session }) => session)
         return Effect.forEach(sessions, (id) =>
@@ -117,7 +121,7 @@ export const makeMailRows = (
   const isUnpacked = (pageMailbox: string): Fragment =>
     sql`NOT EXISTS (SELECT 1 FROM toolscope_mail WHERE session = ${pageMailbox} AND question = '${sql.literal(packedPageEntryName)}')`
 
-  /** The text of an insert into a mailbox. Each `${0}` only reserves a parameter. */
+  /** The text of an insert into a mailbox. Each `${0}` only reserves a parameter, and so does each `""` below. */
   const compileMailInsert = (condition: Fragment): string =>
     sql`INSERT INTO toolscope_mail (session, question, asked, body) SELECT ${0}, ${0}, ${0}, ${0}
         WHERE ${condition} ON CONFLICT (session, question, asked) DO NOTHING RETURNING 1`.compile()[0]
@@ -157,6 +161,7 @@ export const makeMailRows = (
         : undefined
     const session = hiddenMailbox?.name ?? mailbox
     const row = Object.values(yield* encodeMail(session, mail, hiddenMailbox?.codec))
+    // a message or a consent goes to a session's own mailbox, which may be held, and is never a packed page
     const insert = sql.unsafe(isMessageOrConsent(mail) ? postUnlessHeldText : postUnlessPackedText, [...row, session])
     // Do not retry after a lost connection: our row may be stored, and the retry would mistake it for somebody
     // else's.

@@ -1,0 +1,110 @@
+/**
+ * Runs the code of a `Program` for one request: decodes its input, provides its services, and runs it in its session.
+ *
+ * A success comes back as its *reply*, which is the caller's result as text. If the code returns `Program.again`, an
+ * `EndedRound` comes back instead. `runAndStore.ts` stores what follows from either.
+ */
+import { type JobRunner, SessionService } from "@toolscope/core/internal/shared/inbox"
+import { describeErrorForEntry, GivenUp } from "@toolscope/core/internal/shared/runners"
+import * as Journal from "@toolscope/core/Journal"
+import { LogError } from "@toolscope/core/Log"
+import { CurrentJobRun } from "@toolscope/durable/internal/shared/runners"
+import * as Cause from "effect/Cause"
+import * as Entity from "effect/cluster/Entity"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import { Scope } from "effect/Scope"
+import { ParentSpan } from "effect/Tracer"
+import { Runner } from "../Runner.ts"
+import { keeperOf } from "./definition.ts"
+import { buildWhenAwaited } from "./lateServices.ts"
+import { type Own, replayOnly, runSession, unlessDeleted } from "./runSession.ts"
+import type { StoredJob, StoredRequest } from "./storedJob.ts"
+import { HeldKey } from "./lines/turns.ts"
+import { EndedRound, runRound } from "./rounds.ts"
+import type { DeliveryTry, Implementation } from "./delivery.ts"
+import type { Failure } from "./failures.ts"
+
+/** The first crash is not counted, so a job is given up after five. */
+const defaultMaxCrashes = 4
+
+/** Whether this runner has lost the log for now: it may be usable later, or belong to another runner by then. */
+export const isLogLost = (error: unknown): boolean =>
+  error instanceof LogError && ["Replaced", "Unavailable", "Full"].includes(error.reason._tag)
+
+/** A job inherits only these services from its request. Otherwise the cluster's `SqlClient` would replace a tool's own. */
+const pickInherited = Context.pick(Scope, ParentSpan, Entity.CurrentAddress)
+
+/**
+ * `job` is the stored state before this run. Without a `jobRunner`, the job holds no call, and its failures reach its
+ * code.
+ */
+const runCode = Effect.fnUntraced(function* <I, A, E>(
+  program: Implementation<I, A, E>,
+  { id, journal, request: { incarnation, onlyReplays }, run: jobRun, stopped }: DeliveryTry,
+  job: StoredJob,
+  { keyDigest, request: inputText }: Pick<StoredRequest, "keyDigest" | "request">,
+  jobRunner: JobRunner | undefined
+): Effect.fn.Return<string | EndedRound, Failure<E>, Runner | Scope> {
+  const { findOwner, layerServices, makeOwnServices, messages, name, settings } = program
+  const runner = yield* Runner
+  const input = yield* messages.request.decode(id, inputText)
+  const ownServices = makeOwnServices && (yield* buildWhenAwaited(makeOwnServices(input)))
+  const codeWithReply = runRound(runner, program, job, input).pipe(
+    Effect.mapError((error): Own<E> => ({ _tag: "Own", error })),
+    // Encode inside the job. A value that breaks its schema is then a defect of an unfinished job, which reaches a person.
+    Effect.flatMap((value): Effect.Effect<string | EndedRound> =>
+      value instanceof EndedRound
+        ? Effect.succeed(value)
+        : Effect.provideService(messages.reply.encode(id, Exit.succeed(value)), Runner, runner).pipe(
+            Effect.catchDefect((cause) =>
+              Effect.die(
+                new Error(`its result does not fit the schema success: ${describeErrorForEntry(cause)}`, { cause })
+              )
+            )
+          )
+    )
+  )
+  // a job that began before the layer had `owner` would diverge with one
+  const hasBegunWithoutOwner = job.ticks[0] !== undefined && job.ticks[0].job?.owner === undefined
+  const ownerOption = findOwner === undefined || hasBegunWithoutOwner ? {} : { owner: findOwner(input) }
+  const crashOption = jobRunner?.defaultCrashLimit && { maxCrashes: defaultMaxCrashes }
+  const options = { ...settings, ...crashOption, ...ownerOption, id, log: runner.log, drain: runner.drain }
+  const run = { code: codeWithReply, options, incarnation, stopped }
+  // a request whose input could not be checked against the first may only replay the job's end
+  const checkedRun = unlessDeleted(runner.log, id, incarnation, onlyReplays ? replayOnly(run) : runSession(run, job))
+  return yield* checkedRun.pipe(
+    Effect.provideService(Journal.Current, journal),
+    Effect.provideService(CurrentJobRun, jobRun),
+    // the job's value of the option `key`, which it occupies while it runs
+    Effect.provideService(HeldKey, keyDigest),
+    Effect.provideService(SessionService, {
+      session: id,
+      name: keeperOf(name),
+      runner: jobRunner,
+      awaitServices: ownServices?.await
+    }),
+    // outside `Session.run`, or these services would replace the clock that stores sleeps
+    Effect.updateContext((request: Context.Context<never>) => Context.merge(layerServices, pickInherited(request))),
+    // report a defect in building the services here, because a stop ignores how its replay has ended
+    Effect.catchCause((cause) => Effect.failCause(ownServices?.findDefect() ?? cause))
+  )
+}, Effect.scoped)
+
+/** Runs the job, and returns how that went. Fails only if the log is lost. */
+export const tryJob = Effect.fnUntraced(function* <I, A, E>(
+  ...parameters: Parameters<typeof runCode<I, A, E>>
+): Effect.fn.Return<Exit.Exit<string | EndedRound, Failure<E>>, LogError, Runner> {
+  const exit = yield* Effect.exit(runCode(...parameters))
+  if (Exit.isSuccess(exit)) return exit
+  const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
+  if (error?._tag === "LogError" && isLogLost(error)) return yield* error
+  // an interruption is not a result: the cluster decides whether to deliver the request again
+  if (Cause.hasInterruptsOnly(exit.cause)) return yield* Effect.failCause(exit.cause as Cause.Cause<never>)
+  // If the log has not stored the job's end, the session would count as running until this process exits. The exception
+  // is a job that has reached `maxCrashes`: it has not opened its session, which must still look crashed to its next request.
+  if (!(error instanceof GivenUp)) yield* Effect.ignore((yield* Runner).log.release(parameters[1].id))
+  return exit
+})

@@ -3,7 +3,7 @@
  * The log also gets the stack, which names the line of the user's code:
  *
  * ```text
- * job letter-7 has died: customer is not defined. Mend the cause, and run the job again
+ * job letter-7 has died: customer is not defined. Fix the cause, and run the job again
  * ReferenceError: customer is not defined
  *     at greetCustomer (letter.ts:12:18)
  * ```
@@ -43,7 +43,7 @@ export const reportDefect = Effect.fnUntraced(function* (
   const withAdviceOnWrite = (text: string) =>
     failedWrite === undefined ? text : `${text}. ${adviseOnWrite(failedWrite)}`
   const why = withAdviceOnWrite(describeFailedCalls(Cause.squash(cause)) ?? description)
-  const advice = failedWrite === undefined ? ". Mend the cause, and run the job again" : ""
+  const advice = failedWrite === undefined ? ". Fix the cause, and run the job again" : ""
   const thrown = findDeepestError(Cause.squash(cause))
   warnOnce(`job ${id} has died: ${why}${advice}.`, {
     ...(thrown && { cause: Cause.die(toLoggableError(thrown)) }),
@@ -79,7 +79,7 @@ const findWordsOf = ({ message, reason }: CallError): unknown => (reason._tag ==
 
 const adviseOnWrite = ({ tool, whyNoRetry }: FailedWrite): string =>
   whyNoRetry === undefined
-    ? `No run repeats its failed write "${tool}": mend the cause, and then use Session.retry or toolscope sessions retry`
+    ? `No run repeats its failed write "${tool}": fix the cause, and then use Session.retry or toolscope sessions retry`
     : `Only Session.retry or toolscope sessions retry repeats its failed write "${tool}", but not as the job stands: ${whyNoRetry}`
 
 /** A reply keeps only the name and the message of an `Error`, so that message must say all. Any other defect stays as it is. */

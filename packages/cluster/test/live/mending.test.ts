@@ -100,7 +100,7 @@ it.live("no run repeats a failed write, and each names the command that does", (
   const execute = async () => (keys.push(key), key === "wrong" ? Promise.reject({ status: 401 }) : "sent")
   const { findLines, run } = serve(Fanout.call(Tool.fromPromise("mail", { contract: Contract.request(), execute })))
   return Effect.gen(function* () {
-    const advice = 'No run repeats its failed write "mail": mend the cause, and then use Session.retry'
+    const advice = 'No run repeats its failed write "mail": fix the cause, and then use Session.retry'
     assert.include(yield* messageOfRun("letter"), advice)
     key = "right"
     assert.include(yield* messageOfRun("letter"), advice)

@@ -1,6 +1,18 @@
 /**
  * Runs the fan-out of a turn under `asyncAfter`, or with a tool that the application has *marked* as async. If it is
  * slow, the model gets the results that are ready, and the turn becomes an *async turn*: its calls continue beside later turns.
+ *
+ * The path of a late result:
+ *
+ * 1. Under `asyncAfter`, `loop/async/runMaybeAsync.ts` runs the turn in a fiber. If that is slow, its session sets the
+ *    fan-out aside, and the turn becomes an async turn.
+ * 2. Each later turn tells the core which calls the model has not read. The core's `engine/async/` then refuses or
+ *    delays the calls that would race them.
+ * 3. `loop/async/collect.ts` takes a snapshot of the finished calls, which the log stores as a `look`, and makes their
+ *    results as any turn does.
+ * 4. The history gets each under the id of its call. `provider/prompt/lateResults.ts` folds it into a form that every
+ *    provider accepts.
+ * 5. However the loop ends, `loop/async/lifetime.ts` stops and awaits the async turns that remain.
  */
 import { OverlappingTurn } from "@toolscope/core/internal/shared/turnOptions"
 import * as Duration from "effect/Duration"

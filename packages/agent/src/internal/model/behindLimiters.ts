@@ -4,7 +4,6 @@
  */
 import { type CallError, Tool } from "@toolscope/core"
 import { attemptOf } from "@toolscope/core/internal/shared/aroundFiber"
-import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -124,18 +123,7 @@ const transformer: LanguageModel.ProviderTransformer = {
 }
 
 export const meterDirectModelCalls = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => {
-  // effect 4.2.0 has no transformers, and a bundler refuses the plain name of a missing export
-  const { CurrentProviderTransformer: TransformerKey, layerProviderTransformer } = { ...LanguageModel } as Partial<
-    typeof LanguageModel
-  >
-  if (TransformerKey === undefined || layerProviderTransformer === undefined) {
-    warnOnce(
-      "Agent.withLimits cannot count direct calls of LanguageModel with this version of effect: update it to 4.2.2"
-    )
-    return effect
-  }
-  const buildTransformer = Effect.scoped(Layer.build(layerProviderTransformer(transformer)))
-  return Effect.flatMap(buildTransformer, (services) =>
-    Effect.provideService(effect, TransformerKey, Context.get(services, TransformerKey))
-  )
+  const key = LanguageModel.CurrentProviderTransformer
+  const buildTransformer = Effect.scoped(Layer.build(LanguageModel.layerProviderTransformer(transformer)))
+  return Effect.flatMap(buildTransformer, (services) => Effect.provideService(effect, key, Context.get(services, key)))
 }

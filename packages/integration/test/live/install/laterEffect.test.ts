@@ -49,13 +49,11 @@ it.each([
   assert.include(printed, "tested with @effect/ai-openai-compat@~4")
 })
 
-it.each(["ai/LanguageModel/CurrentProviderTransformer", "responseFormat"])(
-  "without %s, strictOutput warns and still answers",
-  async (name) => {
-    const program = `${imports}
+it("without responseFormat, strictOutput warns and still answers", async () => {
+  const program = `${imports}
     const { Agent, ScriptedModel } = await import("@toolscope/agent")
     const run = Agent.make("reader", { output: Schema.Int, strictOutput: true }).run("Go")
     console.log(await Effect.runPromise(Effect.provide(run, ScriptedModel.layer(["42"]))))`
-    assert.match(await withRenamed("effect/", name, program), /42.*without strictOutput.*tested with effect@~4/s)
-  }
-)
+  const printed = await withRenamed("effect/", "responseFormat", program)
+  assert.match(printed, /42.*without strictOutput.*tested with effect@~4/s)
+})

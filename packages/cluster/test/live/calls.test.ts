@@ -117,6 +117,14 @@ it.live("a runner names its invalid duration", () =>
   })
 )
 
+it.live("a runner on SQLite refuses clientOnly, because it would run jobs all the same", () =>
+  Effect.gen(function* () {
+    const optionsForBothDatabases: Runner.PostgresOptions = { clientOnly: true }
+    const { message } = yield* Effect.flip(Layer.build(Runner.sqlite(":memory:", optionsForBothDatabases)))
+    assert.include(message, "clientOnly needs Runner.postgres")
+  })
+)
+
 it.live("run fails as Suspended behind a job that waits, also for a child, and waits behind one that works", () => {
   const Sale = Program.make("Sale", { input: Schema.Literals(["waits", "works"]), key: () => "chair" })
   const Shop = Program.make("Shop", { input: Schema.Void })

@@ -6,7 +6,7 @@
  */
 import { inboxMailboxOf } from "@toolscope/core/internal/shared/inbox"
 import * as Rounds from "@toolscope/core/internal/shared/rounds"
-import { describeErrorForEntry, statusIn } from "@toolscope/core/internal/shared/runners"
+import { describeErrorForEntry, findReplayableJob, statusIn } from "@toolscope/core/internal/shared/runners"
 import type { LogError } from "@toolscope/core/Log"
 import { findRunnerRows, type JobRun } from "@toolscope/durable/internal/shared/runners"
 import * as Clock from "effect/Clock"
@@ -69,8 +69,18 @@ export const runRound = <I, A, E>(
   const endOrContinue = (nextInput: string): Effect.Effect<A | EndedRound, E> => {
     // the log of a sweep is in memory, and keeps all rounds in one history
     if (findRunnerRows(runner.log) === undefined) return runWithText(nextInput)
-    return Effect.map(Rounds.endRound, (onMoved) => new EndedRound(nextInput, onMoved))
+    return Effect.withFiber((fiber) =>
+      findReplayableJob(fiber)!.lifecycle.hasStopBegun
+        ? stopInNextRound(nextInput)
+        : Effect.map(Rounds.endRound, (onMoved) => new EndedRound(nextInput, onMoved))
+    )
   }
+  // The code has returned just before a stop could interrupt it, so its finalizers know nothing of that stop. Enter the
+  // code again in this history, where the stop ends it at its first call.
+  const stopInNextRound = (text: string): Effect.Effect<never, E> =>
+    Effect.flatMap(makeInputCodec(runner, program, job.id).decode(text), (input) =>
+      Effect.andThen(program.code(input, job.id), Effect.interrupt)
+    )
   const run = (input: I): Effect.Effect<A | EndedRound, E> =>
     Effect.flatMap(program.code(input, job.id), (value) =>
       value instanceof Again

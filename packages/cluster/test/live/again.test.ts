@@ -137,6 +137,26 @@ describe.each(databases)("on an encrypted %s", (_, newLog) => {
     }).pipe(onRunner(live))
   })
 
+  it.live("runs the finalizer of a stop that comes at the very end of a round", () => {
+    const lastStep = Promise.withResolvers<void>()
+    let cancellations = 0
+    const step = (name: string, act: () => void) => Session.step(name, Effect.sync(act), { success: Schema.Void })
+    const code = (count: number) =>
+      Go.await.pipe(
+        Effect.andThen(step("last", lastStep.resolve)),
+        Effect.as(Program.again(count + 1)),
+        Effect.onInterrupt(() => step("cancel", () => void cancellations++))
+      )
+    return Effect.gen(function* () {
+      const log = yield* theLog
+      yield* Effect.andThen(Effect.flip(Loop.run("job", 0)), send("job", 1))
+      yield* Effect.promise(() => lastStep.promise)
+      assert.isTrue(yield* Session.stop(log, "job"))
+      yield* awaitStatus(Loop, "job", "Failed")
+      assert.strictEqual(cancellations, 1)
+    }).pipe(onRunner(Loop.layer(code)))
+  })
+
   it.live("gives later rounds the receipt of a write, and refuses it once that round is deleted", () => {
     const bank = { charges: 0 }
     const results: Array<string> = []

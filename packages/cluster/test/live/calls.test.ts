@@ -3,7 +3,6 @@ import { assert, describe, it } from "@effect/vitest"
 import { Session, Signal } from "@toolscope/core"
 import { Effect, Layer, Schema, Stream } from "effect"
 import { Program, Runner } from "../../src/index.ts"
-import { HasBegun } from "../../src/internal/inJob.ts"
 import { awaitStatus, onRunner } from "./checkout.ts"
 import { runnerAt, startDatabases } from "./databases.ts"
 
@@ -64,11 +63,15 @@ describe.each(databases)("on %s", (_, newLocation) => {
   )
 })
 
-it("stores a start that has begun its job as release 0.14 has stored every start", () => {
-  const storedByOldRelease = Schema.encodeSync(Schema.toCodecJson(Schema.Void))(undefined)
-  assert.strictEqual(Schema.encodeSync(HasBegun)(true), storedByOldRelease)
-  assert.isTrue(Schema.decodeUnknownSync(HasBegun)(storedByOldRelease))
-})
+it.live("the code of release 0.14, whose start has no result, replays a start that has returned false", () =>
+  Effect.gen(function* () {
+    const { log } = yield* Runner.Runner
+    yield* Effect.andThen(Effect.flip(Other.run("parent", 1)), awaitStatus(Other, "parent", "AwaitsSignal"))
+    const oldStart = Session.step("toolscope/start child", Effect.die("not replayed"), { success: Schema.Void })
+    const oldCode = Effect.andThen(Effect.replicateEffect(oldStart, 2), Paid.await)
+    assert.strictEqual((yield* Effect.flip(Session.run(oldCode, { id: "parent", log })))._tag, "Suspended")
+  }).pipe(onRunner(Layer.merge(plan, other)))
+)
 
 it.live("each method refuses an id that is no string", () =>
   Effect.gen(function* () {

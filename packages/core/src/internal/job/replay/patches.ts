@@ -46,6 +46,12 @@ export class Patches {
     return answer
   }
 
+  /** Whether that patch is on. Unlike `isPatched`, this never stores a marker. */
+  hasMarker(ownerPlace: string, name: string): boolean {
+    const place = markerPlace(ownerPlace, name)
+    return this.answers.get(place) ?? this.host.history.inputs.has(place)
+  }
+
   private decide(place: string, ownerPlace: string, order: ReplayOrder): boolean {
     const { engine, history, lifecycle, snapshot, store } = this.host
     if (history.inputs.has(place)) return true

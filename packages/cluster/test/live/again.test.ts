@@ -145,7 +145,7 @@ describe.each(databases)("on an encrypted %s", (_, newLog) => {
       Go.await.pipe(
         Effect.andThen(step("last", lastStep.resolve)),
         Effect.as(Program.again(count + 1)),
-        Effect.onInterrupt(() => step("cancel", () => void cancellations++))
+        Effect.onInterrupt(() => step("cancel", () => cancellations++))
       )
     return Effect.gen(function* () {
       const log = yield* theLog

@@ -6,6 +6,7 @@
  * an approval instead, or its replay diverges, the caller gets a `ProgramError`, and the job waits. A *reply* is the
  * caller's result as text.
  */
+import { FanoutError } from "@toolscope/core/FanoutError"
 import { JobWaits, type recordWait, type WaitReason } from "@toolscope/core/internal/shared/inbox"
 import { describeErrorForEntry, withDeepestCause } from "@toolscope/core/internal/shared/runners"
 import type { Suspended } from "@toolscope/core/SessionError"
@@ -52,8 +53,16 @@ const toCallersError = <E>(session: string, error: Failure<E>): E | Errors.Progr
 export const describeCause = <E>(id: string, cause: Cause.Cause<Failure<E>>): string => {
   const callersCause = Cause.map(cause, (error) => toCallersError(id, error))
   const error = Cause.squash(callersCause)
-  return withDeepestCause(Cause.prettyErrors(callersCause)[0]?.message || describeErrorForEntry(error), error)
+  const message = Cause.prettyErrors(callersCause)[0]?.message || describeErrorForEntry(error)
+  return withDeepestCause(error instanceof FanoutError ? namePlainErrors(message, error) : message, error)
 }
+
+/** The message of a `FanoutError` shows a call's plain `{ status: 503 }` as `[object Object]`. This names the status. */
+const namePlainErrors = (message: string, { reason }: FanoutError<unknown>): string =>
+  reason.calls.reduce(
+    (text, { error, id }) => text.replace(`${id}: [object Object]`, () => `${id}: ${describeErrorForEntry(error)}`),
+    message
+  )
 
 /** Returns why the job waits, or `undefined` if it has ended. A job that has died or diverged waits for a person. */
 export const findWaitReason = <E>(id: string, cause: Cause.Cause<Failure<E>>): WaitReason | undefined => {

@@ -1,6 +1,6 @@
 /** Whoever runs a job learns why it is stuck, and the job continues once they have mended that. */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
 import { Cause, Effect, Layer, Logger, Schema } from "effect"
 import { Program, Runner } from "../../src/index.ts"
 import { awaitStatus, makeAlerts, onRunner, until } from "./checkout.ts"
@@ -135,6 +135,16 @@ describe.concurrent("an outage", () => {
         assert.include(text, "(cause: Error: getaddrinfo ENOTFOUND raets.invalid")
         assert.notInclude(text, "sk-secret")
       }
+    }).pipe(run)
+  })
+
+  it.live("of a whole quorum names each status, also of an error that is a plain object", () => {
+    const Carrier = read(Effect.fail({ status: 503 }))
+    const calls = [Plan.call(Carrier), Plan.call(Carrier)]
+    const { run } = serve(Fanout.run(Plan.quorum(2, calls, { atLeast: 1 })))
+    return Effect.gen(function* () {
+      yield* messageOfRun("letter")
+      assert.strictEqual(yield* whyOf("letter"), "QuorumFailed (/0: Error (status 503); /1: Error (status 503))")
     }).pipe(run)
   })
 

@@ -2,6 +2,7 @@
 import { Chat, ScriptedModel } from "@toolscope/agent"
 import { Program, Runner } from "@toolscope/cluster"
 import { Contract, Fanout, Inbox, Signal, Tool } from "@toolscope/core"
+import { reportStalledSession } from "@toolscope/core/internal/shared/chats"
 import { Effect, Exit, Layer, Logger, Redacted, Schema, Scope } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -267,6 +268,21 @@ describe.each([
     await showsRows(page, ["queued_25"])
     await page.goto(`${site}#view=sessions&state=queue&owner=Cy`)
     await sees(page, "No session matches")
+  })
+
+  it("calls only a chat a chat, and does not say that a job with a long history has stopped", async () => {
+    const { entryOf, log, run, site } = await start()
+    const page = await open(site)
+    for (const [tool, lead] of [
+      ["chat", "This chat could not continue. Find the cause"],
+      ["schedule", "A schedule needs you. Do what its error says."],
+      ["history", "A job's history has grown long. Do what its error says."]
+    ] as const) {
+      await run(reportStalledSession(log, tool, { keeper: "other", tool, why: "why", error: "error", canRetry: false }))
+      await page.goto(`${site}#entry=${await entryOf(tool)}`)
+      await page.locator("h1", { hasText: tool }).waitFor()
+      expect((await page.locator(".detail > p.text").innerText()).slice(0, lead.length)).toBe(lead)
+    }
   })
 
   it("lists a job once however many rounds it has had, and leads to those", async () => {

@@ -16,6 +16,10 @@ const mendOrder =
 export const isUnreadableSignal = ({ kind, review, tool }: InboxEntry): boolean =>
   kind === "stalled" && review === undefined && tool === "signal"
 
+/** Whether the entry is a notice about a schedule or a long history, which says by itself what to do. */
+export const isNotice = ({ kind, review, tool }: InboxEntry): boolean =>
+  kind === "stalled" && review === undefined && (tool === "schedule" || tool === "history")
+
 export const adviceOf = (entry: InboxEntry): string => {
   const { kind, review } = entry
   if (keepsTrying(entry)) return "It continues by itself once its service is back. Or end it for good"
@@ -24,6 +28,7 @@ export const adviceOf = (entry: InboxEntry): string => {
   if (review === "doubled") return "Look both up at their service. Remove this one there only if the earlier one stands"
   if (isUnreadableSignal(entry)) return "Its schema rejects a signal. Do what its error says"
   if (kind === "stalled" && entry.tool === "schedule") return "A schedule needs you. Do what its error says"
+  if (kind === "stalled" && entry.tool === "history") return "A job's history has grown long. Do what its error says"
   if (kind === "stalled") return "Find the cause in the log of the server, and remove it"
   if (isEntryHeldBack(entry)) return "Do not remove it now. This entry closes or returns once the final call is settled"
   if (isStrandedWrite(entry))

@@ -113,7 +113,7 @@ it.live(
         [session, paged.length, stranger.world.undos, (yield* Inbox.list(log)).items],
         ["c", 1, 0, []]
       )
-      assert.include(warnings.join(), `the loose end ${id} (undo, hotel`)
+      assert.include(warnings.join(), `the inbox entry ${id} (undo, hotel`)
     }),
   { concurrent: true }
 )

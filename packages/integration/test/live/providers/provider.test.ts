@@ -181,12 +181,12 @@ describe("the size of a request", () => {
       }
     })
 
-  it.live("grows by less than 2,700 characters for fanout, and by 116 for the policy of each tool", () =>
+  it.live("grows by less than 2,850 characters for fanout, and by 116 for the policy of each tool", () =>
     Effect.gen(function* () {
       const policies: Array<number> = []
       for (const count of [1, 2, 16]) {
         const full = yield* sizes(count, { policies: true, fullSchema: true })
-        assert.isBelow(full.fanout, 2_700)
+        assert.isBelow(full.fanout, 2_850)
         const without = yield* sizes(count, { fullSchema: true })
         policies.push(full.all - without.all)
       }

@@ -1,5 +1,5 @@
 /**
- * What a runner needs in order to answer a request: the `Program` as its layer has implemented it, and the request.
+ * A runner needs two things to answer a request: the `Program` as its layer has implemented it, and the request.
  */
 import type { BoundedCache } from "@toolscope/core/internal/shared/data"
 import type * as Journal from "@toolscope/core/Journal"

@@ -31,7 +31,7 @@ const pollMillis = 500
 /** A person may need hours, and a parent may have many children. */
 const pollMillisForPerson = 5_000
 
-/** What the log says of an unfinished job that waits, or has waited, for children. */
+/** The stored state of an unfinished job that waits, or has waited, for children. */
 interface Ancestor {
   readonly parents: ReadonlyArray<string>
   readonly awaitedChildren: ReadonlySet<string>

@@ -16,7 +16,7 @@ import type { Definition } from "./definition.ts"
 import { findAdoptedInput, readJob, storeAdoptedInput, type StoredJob } from "./storedJob.ts"
 
 /**
- * What `Program.again` returns.
+ * The result of `Program.again`.
  *
  * @since 0.15.0
  */

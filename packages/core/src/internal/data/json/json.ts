@@ -35,7 +35,7 @@ import { withoutUrlSecrets } from "../secrets/urlSecrets.ts"
 // ---- any value as JSON
 
 /**
- * Who reads the JSON. That decides what is left out:
+ * The reader of the JSON decides what is left out:
  *
  * | reader | gets | a huge value | of a client's object | a `toJSON` is called |
  * | --- | --- | --- | --- | --- |

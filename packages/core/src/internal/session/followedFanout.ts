@@ -118,7 +118,7 @@ export class FollowedFanout {
     const { live } = this
     if (live === undefined) return false
     const waitsForOtherCall = (call: CallFacts): boolean =>
-      isWaitingForEqualCall(live, call) ||
+      isWaitingForEqualCall(live.duplicates, call) ||
       live.landingWaits?.isWaiting(call.spec.index) === true ||
       findConflictingCallAhead(live, call.spec) !== undefined
     return this.calls.some(
@@ -159,7 +159,7 @@ export class FollowedFanout {
     const live = this.live!
     const stopsStored = Array.from(paths, (path) => {
       // let the turn remember that the planner itself has stopped this call
-      overlappingTurnOf(live)?.stoppedPaths.add(path)
+      overlappingTurnOf(live.context)?.stoppedPaths.add(path)
       return stopCallAt(live, path, reason, /* runId */ undefined, /* isByAgent */ true)
     })
     return Effect.all(stopsStored, { discard: true })

@@ -127,7 +127,7 @@ export class EarlyReadRun implements EarlyReadObserver, Adoptable<Caller> {
     if (caller !== undefined && caller.callingAttempt.drainEndsAt !== Infinity)
       live.drainMillis = Math.min(
         live.drainMillis,
-        millisAvailableBefore(caller.live, caller.callingAttempt.drainEndsAt)
+        millisAvailableBefore(caller.live.engine, caller.callingAttempt.drainEndsAt)
       )
     live.requestStop(reason === suspensionReason ? { source: "parent", reason: reason.reason } : reason)
   }

@@ -8,28 +8,28 @@ import { warnOnce } from "../../data/mistakes.ts"
 import type { CallSpec } from "../../plan/node.ts"
 import { Harness } from "../../run/harness.ts"
 import { LandingWaits } from "../state/landingWaits.ts"
-import type { LiveRun } from "../state/liveRun.ts"
+import type { Engine, LiveRun } from "../state/liveRun.ts"
+import type { RunContext } from "../state/runContext.ts"
 import { postponeTimeout } from "./timeouts.ts"
 
 type Delay = Pick<Extract<RunEvent, { readonly type: "call.delayed" }>, "before" | "key" | "tool" | "until">
 
-export const nowOf = ({ engine }: LiveRun): number => engine.clock.currentTimeMillisUnsafe()
+export const nowOf = (engine: Engine): number => engine.clock.currentTimeMillisUnsafe()
 
 /** Uses the engine's clock, because that of a job stores every sleep. */
-export const sleepOn = ({ engine }: LiveRun, millis: number): Effect.Effect<void> =>
+export const sleepOn = (engine: Engine, millis: number): Effect.Effect<void> =>
   engine.clock.sleep(Duration.millis(millis))
 
 /** The real milliseconds after which a `TestClock` that has not moved counts as forgotten. */
 const testClockPatienceMillis = 1_000
 
 /** Returns the function that ends the watch. */
-const watchTestClock = (live: LiveRun, spec: CallSpec, { tool, until }: Delay): (() => void) | undefined => {
-  const { context, engine } = live
+const watchTestClock = (context: RunContext, engine: Engine, spec: CallSpec, { tool, until }: Delay): (() => void) | undefined => {
   // a sweep advances its own clock, and would count this timer as the program's
   if (!("adjust" in engine.clock) || Context.get(context.services, Harness) !== undefined) return undefined
-  let lastReading = nowOf(live)
+  let lastReading = nowOf(engine)
   const timer = setInterval(() => {
-    const now = nowOf(live)
+    const now = nowOf(engine)
     if (now !== lastReading) return void (lastReading = now)
     clearInterval(timer)
     warnOnce(
@@ -50,15 +50,15 @@ export const whileDelayed = (
   wait: Effect.Effect<void>
 ): Effect.Effect<void> =>
   Effect.suspend(() => {
-    const { caller } = live
+    const { caller, context, engine } = live
     live.recorder.writeNow({ type: "call.delayed", call: spec.id, ...delay })
-    const endWatch = watchTestClock(live, spec, delay)
+    const endWatch = watchTestClock(context, engine, spec, delay)
     // the attempts of a call are over before its undo
     const waits = delay.before === "undo" ? undefined : (live.landingWaits ??= new LandingWaits())
-    const endWait = waits?.begin(spec.index, delay.tool, nowOf(live))
+    const endWait = waits?.begin(spec.index, delay.tool, nowOf(engine))
     const end = () => {
       endWatch?.()
-      endWait?.(nowOf(live))
+      endWait?.(nowOf(engine))
       if (caller !== undefined && waits !== undefined) postponeTimeout(caller.live, caller.callingAttempt)
     }
     return Effect.ensuring(wait, Effect.sync(end))

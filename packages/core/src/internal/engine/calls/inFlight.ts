@@ -29,22 +29,23 @@ import {
   markRequestLanded,
   type WriteTarget
 } from "../state/inFlight.ts"
-import type { LiveRun } from "../state/liveRun.ts"
+import type { Engine, LiveRun } from "../state/liveRun.ts"
+import type { RunContext } from "../state/runContext.ts"
 import { nowOf, sleepOn, whileDelayed } from "./delays.ts"
 import { cleansUpAfterStop } from "./waiting.ts"
 
 /** The turns of an adapter's conversation have no session. Their set of left-behind writes stands for the conversation. */
 const inFlightByConversation = new WeakMap<object, InFlight>()
 
-const listsOf = ({ context: { inFlight, watch } }: LiveRun): ReadonlyArray<InFlight> => {
+const listsOf = ({ inFlight, watch }: RunContext): ReadonlyArray<InFlight> => {
   const conversation = watch?.rootWatcher.memory.leftBehindWrites
   if (conversation === undefined) return [inFlight]
   if (!inFlightByConversation.has(conversation)) inFlightByConversation.set(conversation, new InFlight())
   return [inFlight, inFlightByConversation.get(conversation)!]
 }
 
-export const listInFlight = (live: LiveRun): ReadonlyArray<WriteInFlight> =>
-  listsOf(live).flatMap((list) => list.list(nowOf(live)))
+export const listInFlight = (context: RunContext, engine: Engine): ReadonlyArray<WriteInFlight> =>
+  listsOf(context).flatMap((list) => list.list(nowOf(engine)))
 
 /** A composite tool or a step sends no request itself, and its calls are checked one by one. */
 const isOwnWrite = (spec: CallSpec): boolean =>
@@ -79,19 +80,19 @@ export const markInFlight = (
   live: LiveRun,
   spec: CallSpec,
   key: string,
-  landsAt = nowOf(live) + landsWithinMillisOf(spec.contract, live.context.services)
+  landsAt = nowOf(live.engine) + landsWithinMillisOf(spec.contract, live.context.services)
 ): WriteInFlight | undefined => {
   if (!isOwnWrite(spec)) return undefined
   const request = { ...targetOf(live, spec), key, landsAt, landed: Deferred.makeUnsafe<void>() }
   // a shell command has ended with its processes
   if (isShellCommand(spec.contract)) markRequestLanded(request)
-  for (const list of listsOf(live)) list.add(request, nowOf(live))
+  for (const list of listsOf(live.context)) list.add(request, nowOf(live.engine))
   return request
 }
 
 /** Call this once a probe has settled the write, or its service has answered a repetition under its key. */
-export const markLanded = (live: LiveRun, key: string): void => {
-  for (const request of listInFlight(live)) if (request.key === key) markRequestLanded(request)
+export const markLanded = (context: RunContext, engine: Engine, key: string): void => {
+  for (const request of listInFlight(context, engine)) if (request.key === key) markRequestLanded(request)
 }
 
 /** When a stored request lands, unless it has. A time far ahead of this clock, such as a test's, says nothing. */
@@ -100,7 +101,7 @@ const storedLandingTime = (lostAt: number, landsWithinMillis: number, now: numbe
 
 /** Lists the writes of a stored run whose answers an earlier process has lost. Recovery adds those of its orphans. */
 export const restoreInFlight = (live: LiveRun): void => {
-  const now = nowOf(live)
+  const now = nowOf(live.engine)
   for (const call of live.run.calls.values()) {
     const { history, spec } = call
     if (history.endedAt === undefined) continue
@@ -116,24 +117,24 @@ export const restoreInFlight = (live: LiveRun): void => {
  * The lost writes of a conversation that has moved here. Their runs are not replayed, and the log has neither their
  * `landsWithin` nor their server. So we assume those of the later write if the tool is the same, and the worst otherwise.
  */
-const listLostElsewhere = (live: LiveRun, spec: CallSpec, later: WriteTarget): ReadonlyArray<WriteInFlight> => {
-  if (live.context.watch?.rootWatcher.settings.hasGuessedWrites === true) return []
-  const lists = listsOf(live)
+const listLostElsewhere = (context: RunContext, engine: Engine, spec: CallSpec, later: WriteTarget): ReadonlyArray<WriteInFlight> => {
+  if (context.watch?.rootWatcher.settings.hasGuessedWrites === true) return []
+  const lists = listsOf(context)
   const asRequest = ({ contract, isKnownToWrite, lost, params, tool }: Write): WriteInFlight | ReadonlyArray<never> => {
     const { at, key } = lost!
     // the log does not mark a shell command, but such commands share their contract
     const isCommand = isShellCommand(spec.contract) && Equal.equals(contract, Contract.toData(spec.contract))
     const hasSentRequest = !isCommand && (tool === later.tool || isKnownToWrite)
     if (!hasSentRequest || contract.composite === true) return []
-    const millis = landsWithinMillisOf(tool === later.tool ? spec.contract : undefined, live.context.services)
+    const millis = landsWithinMillisOf(tool === later.tool ? spec.contract : undefined, context.services)
     // a timer may elapse a millisecond early, and the write must not wait again
-    const landsAt = storedLandingTime(at, millis, nowOf(live) + 1)
+    const landsAt = storedLandingTime(at, millis, nowOf(engine) + 1)
     if (landsAt === undefined || lists.some((list) => list.isOrWasListed(key))) return []
     const resource = contract.resource === "custom" ? undefined : contract.resource
     const target = { tool, repeatableParams: params, resource, server: later.server, isDeclared: isKnownToWrite }
     return { ...target, path: [], key, landsAt, landed: Deferred.makeUnsafe() }
   }
-  return [...(live.context.watch?.rootWatcher.memory.lostWrites.values() ?? [])].flatMap(asRequest)
+  return [...(context.watch?.rootWatcher.memory.lostWrites.values() ?? [])].flatMap(asRequest)
 }
 
 // ---- later writes
@@ -163,29 +164,30 @@ const isInCleanupAfterStop = (live: LiveRun): boolean =>
 
 /** The writes in flight that this call must not overtake. */
 export const listWritesAhead = (live: LiveRun, spec: CallSpec): ReadonlyArray<WriteInFlight> => {
-  const { inFlight, watch } = live.context
+  const { context, engine } = live
+  const { inFlight, watch } = context
   if ((inFlight.isEmpty && watch === undefined) || !isOwnWrite(spec)) return []
   // such a call only starts other work
   if (spec.contract === watch?.rootWatcher.settings.ignoredContract) return []
-  const requests = listInFlight(live)
+  const requests = listInFlight(context, engine)
   // a release that waited for `landsWithin` would miss its drain, and never happen
   if (isInCleanupAfterStop(live)) return []
   if (requests.length === 0 && !watch?.rootWatcher.memory.lostWrites.size) return requests
   const write = targetOf(live, spec)
-  return [...requests, ...listLostElsewhere(live, spec, write)].filter((request) => mustFollow(live, write, request))
+  return [...requests, ...listLostElsewhere(context, engine, spec, write)].filter((request) => mustFollow(live, write, request))
 }
 
 export const findLastToLand = (requests: ReadonlyArray<WriteInFlight>): WriteInFlight =>
   requests.reduce((last, request) => (request.landsAt > last.landsAt ? request : last))
 
-export const awaitLanding = (live: LiveRun, requests: ReadonlyArray<WriteInFlight>): Effect.Effect<void> =>
+export const awaitLanding = (engine: Engine, requests: ReadonlyArray<WriteInFlight>): Effect.Effect<void> =>
   Effect.forEach(
     requests,
     (request) => {
-      const millis = request.landsAt - nowOf(live)
+      const millis = request.landsAt - nowOf(engine)
       if (millis <= 0) return Effect.void
       // a timer may elapse a millisecond early, so the request is marked
-      const elapsed = Effect.map(sleepOn(live, millis), () => markRequestLanded(request))
+      const elapsed = Effect.map(sleepOn(engine, millis), () => markRequestLanded(request))
       return Effect.raceFirst(Deferred.await(request.landed), elapsed)
     },
     { discard: true }
@@ -206,6 +208,6 @@ export const awaitWritesAhead = (live: LiveRun, spec: CallSpec): Effect.Effect<v
   const ahead = listWritesAhead(live, spec)
   if (ahead.length === 0) return undefined
   const { key, landsAt, tool } = findLastToLand(ahead)
-  const wait = endAtStopOfCleanup(live, awaitLanding(live, ahead))
+  const wait = endAtStopOfCleanup(live, awaitLanding(live.engine, ahead))
   return whileDelayed(live, spec, { before: "start", key, tool, until: landsAt }, wait)
 }

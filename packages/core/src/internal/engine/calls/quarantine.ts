@@ -49,7 +49,7 @@ const cancelledCallLandsWithinMillis = 30_000
 
 /** A correct MCP server never answers a cancelled call, so its write is in flight from the stop on, and not from its end. */
 const markCancelledInFlight = (live: LiveRun, spec: CallSpec, fiber: Fiber.Fiber<unknown, unknown>): void => {
-  const stoppedAt = nowOf(live) - live.drainMillis
+  const stoppedAt = nowOf(live.engine) - live.drainMillis
   const landsAt = stoppedAt + landsWithinMillisOf(spec.contract, live.context.services, cancelledCallLandsWithinMillis)
   const request = markInFlight(live, spec, idempotencyKeyOf(live.run.opening, spec, firstOrdinal), landsAt)
   if (request !== undefined) fiber.addObserver(() => markRequestLanded(request))
@@ -59,7 +59,7 @@ const markCancelledInFlight = (live: LiveRun, spec: CallSpec, fiber: Fiber.Fiber
 const markStillRunning = (live: LiveRun, { history, spec }: CallFacts): void => {
   const committingKeys = history.ownEffects.map(({ key }) => key)
   for (const key of new Set([idempotencyKeyOf(live.run.opening, spec, firstOrdinal), ...committingKeys]))
-    markInFlight(live, spec, key, /* landsAt */ nowOf(live))
+    markInFlight(live, spec, key, /* landsAt */ nowOf(live.engine))
 }
 
 /** Records in an open run that all its work left behind has ended, if that is so. Then does the same for its ancestors. */

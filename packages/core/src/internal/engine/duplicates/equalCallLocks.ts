@@ -17,10 +17,14 @@ import { shouldRememberCall, type Write, writeOf } from "../../duplicates/writes
 import type { CallFacts } from "../../run/facts.ts"
 import { effectiveParamsJsonOf } from "../../tool/identity.ts"
 import { isOnce } from "../../tool/once.ts"
-import type { Caller, LiveRun } from "../state/liveRun.ts"
+import type { Caller, Engine, LiveRun } from "../state/liveRun.ts"
+import type { Run } from "../../run/runState.ts"
 import { type LockOnEqualCalls, RunDuplicates } from "./state/runDuplicates.ts"
 
 export type EqualCallLock = LockOnEqualCalls<LiveRun>
+
+/** Absent until a rule against duplicates concerns a call of the run. */
+type Duplicates = RunDuplicates<LiveRun> | undefined
 
 /**
  * The held locks by name. A chat and its background calls share the table of their log. Other conversations have one per
@@ -28,14 +32,14 @@ export type EqualCallLock = LockOnEqualCalls<LiveRun>
  */
 const lockTables = new WeakMap<object, Map<string, EqualCallLock>>()
 
-const lockOf = (live: LiveRun, call: CallFacts): EqualCallLock | undefined => live.duplicates?.locks.get(call)
+const lockOf = (duplicates: Duplicates, call: CallFacts): EqualCallLock | undefined => duplicates?.locks.get(call)
 
 /** Whether the holder of a lock is this caller, or a caller above it. */
 const isHeldByCaller = (lock: EqualCallLock, caller: Caller | undefined): boolean =>
   caller !== undefined && (caller.callingAttempt.call === lock.call || isHeldByCaller(lock, caller.live.caller))
 
 /** Whether the lock is stale: an earlier owner of the same session has left it in this process. */
-const isStaleLock = ({ live: { engine: holderEngine } }: EqualCallLock, { engine }: LiveRun): boolean =>
+const isStaleLock = ({ live: { engine: holderEngine } }: EqualCallLock, engine: Engine): boolean =>
   holderEngine !== engine && holderEngine.job !== undefined && holderEngine.job.home.id === engine.job?.home.id
 
 const comparableParamsOf = ({ params, paramsJson, tool }: CallSpec): unknown =>
@@ -47,9 +51,9 @@ const countEqualWrites = memoize((compiled: CompiledPlan): number => {
 })
 
 /** Whether equal calls that wait for a lock could take every permit of the run, if this call gave its own back. */
-export const mayLosePermitToEqualCalls = (live: LiveRun, call: CallFacts): boolean =>
-  (lockOf(live, call) !== undefined || isOnce(call.spec.contract)) &&
-  countEqualWrites(live.run.compiled) >= live.run.opening.concurrency
+export const mayLosePermitToEqualCalls = (run: Run, duplicates: Duplicates, call: CallFacts): boolean =>
+  (lockOf(duplicates, call) !== undefined || isOnce(call.spec.contract)) &&
+  countEqualWrites(run.compiled) >= run.opening.concurrency
 
 /** Acquires the lock for a call. Returns the lock of an equal call if this one must wait, and otherwise `undefined`. */
 export const tryLockEqualCalls = (
@@ -57,7 +61,7 @@ export const tryLockEqualCalls = (
   call: CallFacts,
   { identity, spec }: PendingCall
 ): EqualCallLock | undefined => {
-  if (lockOf(live, call) !== undefined) return undefined
+  if (lockOf(live.duplicates, call) !== undefined) return undefined
   const { job } = live.engine
   const conversation = job?.lateWork.writeIndex.conversation
   const tableKey = conversation === undefined ? live.context.watch!.rootWatcher.memory : job!.home.log
@@ -65,7 +69,7 @@ export const tryLockEqualCalls = (
   const identityOrParams = identity ?? comparableParamsOf(spec)
   const lockName = JSON.stringify([conversation, spec.tool.name, identityOrParams])
   const holder = table.get(lockName)
-  if (holder !== undefined && !isStaleLock(holder, live))
+  if (holder !== undefined && !isStaleLock(holder, live.engine))
     return isHeldByCaller(holder, live.caller) ? undefined : holder
   const remove = (): void => {
     if (table.get(lockName) === lock) table.delete(lockName)
@@ -86,7 +90,7 @@ export const isWriteRunningHere = (log: Log, { index, place, session }: Write): 
 
 /** Wakes the calls that wait for this call's lock, so that they check it again. */
 export const wakeEqualCalls = (live: LiveRun, call: CallFacts): void => {
-  const lock = lockOf(live, call)
+  const lock = lockOf(live.duplicates, call)
   if (lock?.changed === undefined) return
   const { changed } = lock
   lock.changed = undefined
@@ -96,7 +100,7 @@ export const wakeEqualCalls = (live: LiveRun, call: CallFacts): void => {
 
 export const unlockEqualCalls = (live: LiveRun, call: CallFacts): void => {
   wakeEqualCalls(live, call)
-  lockOf(live, call)?.remove()
+  lockOf(live.duplicates, call)?.remove()
   live.duplicates?.locks.delete(call)
 }
 
@@ -118,8 +122,8 @@ const isDescendantOf = ({ caller }: LiveRun, outer: LiveRun): boolean =>
   caller !== undefined && (caller.live === outer || isDescendantOf(caller.live, outer))
 
 /** Whether a call waits for the end of an equal call. */
-export const isWaitingForEqualCall = (live: LiveRun, call: CallFacts): boolean =>
-  live.duplicates?.waitingForLock.has(call) === true
+export const isWaitingForEqualCall = (duplicates: Duplicates, call: CallFacts): boolean =>
+  duplicates?.waitingForLock.has(call) === true
 
 /**
  * Waits until the call has its lock. Returns the holder's lock instead if that call may never end ("No wait without an
@@ -142,7 +146,7 @@ export const awaitEqualCallLock = Effect.fnUntraced(function* (
     const { memory } = live.context.watch!.rootWatcher
     if (
       holder.live.context.watch!.rootWatcher.memory !== memory &&
-      lockOf(holder.live, holder.call) === undefined &&
+      lockOf(holder.live.duplicates, holder.call) === undefined &&
       holder.call.history.deniedAfterMessage === undefined &&
       shouldRememberCall(holder.call)
     )

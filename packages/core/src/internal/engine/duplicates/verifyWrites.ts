@@ -21,17 +21,18 @@ import type { Match } from "../../duplicates/situation.ts"
 import { landsWithinMillisOf } from "../../duplicates/writes.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { entryIdOfDoubt } from "../../run/unsettledWrites.ts"
-import type { LiveRun } from "../state/liveRun.ts"
+import type { Engine } from "../state/liveRun.ts"
+import type { RunContext } from "../state/runContext.ts"
 import { type EarlierWrite, readLastSentAt } from "./quietSince.ts"
 
 /** The conversation's invitations and reads. Absent unless this run makes a model's response, and blocks duplicates. */
-export const findVerificationReads = ({ context: { turn, watch } }: LiveRun): VerificationReads | undefined =>
+export const findVerificationReads = ({ turn, watch }: RunContext): VerificationReads | undefined =>
   turn?.response === undefined || watch?.blocksDuplicates !== true
     ? undefined
     : watch.rootWatcher.memory.verificationReads
 
 /** A read can verify only a write that this conversation has made directly, and whose outcome is unknown. */
-const mayBeVerified = ({ context }: LiveRun, { doubt, outer: enclosingCall, source }: EarlierWrite): boolean => {
+const mayBeVerified = (context: RunContext, { doubt, outer: enclosingCall, source }: EarlierWrite): boolean => {
   const isOfThisConversation = source.memory === context.watch!.rootWatcher.memory
   const isInChildRun = enclosingCall !== undefined
   // Of the kinds of doubt, "doubt" is a write that may have happened, such as one without a response, and "unexplained"
@@ -45,26 +46,26 @@ const mayBeVerified = ({ context }: LiveRun, { doubt, outer: enclosingCall, sour
  * reads.
  */
 export const inviteVerificationReads = (
-  live: LiveRun,
+  context: RunContext, engine: Engine,
   { contract }: CallSpec,
   earlierWrites: ReadonlyArray<EarlierWrite>
 ): ReadonlyArray<string> => {
-  const verificationReads = findVerificationReads(live)
+  const verificationReads = findVerificationReads(context)
   const { checkWith: readTools = [] } = contract as Acting
-  const landsWithinMillis = landsWithinMillisOf(contract, live.context.services)
+  const landsWithinMillis = landsWithinMillisOf(contract, context.services)
   if (verificationReads === undefined || readTools.length === 0) return []
-  if (!earlierWrites.every((earlier) => mayBeVerified(live, earlier))) return []
+  if (!earlierWrites.every((earlier) => mayBeVerified(context, earlier))) return []
   for (const { doubt, write } of earlierWrites) verificationReads.invite({ doubt, write, readTools, landsWithinMillis })
   const wouldDelayReadTooLong = earlierWrites.some(
-    ({ write }) => write.endedAt + landsWithinMillis - live.engine.instant().time > maxReadDelayMillis
+    ({ write }) => write.endedAt + landsWithinMillis - engine.instant().time > maxReadDelayMillis
   )
   return wouldDelayReadTooLong
     ? []
-    : readTools.filter((readTool) => live.context.turn?.response?.offered?.has(readTool) ?? true)
+    : readTools.filter((readTool) => context.turn?.response?.offered?.has(readTool) ?? true)
 }
 
-export const isVerificationRead = (live: LiveRun, call: CallFacts): boolean => {
-  const verificationReads = findVerificationReads(live)
+export const isVerificationRead = (context: RunContext, call: CallFacts): boolean => {
+  const verificationReads = findVerificationReads(context)
   if (verificationReads === undefined || verificationReads.isEmpty) return false
   const isUnstartedRead = call.attempts === 0 && call.spec.contract.effect === "none"
   if (!isUnstartedRead) return false
@@ -76,10 +77,9 @@ export const isVerificationRead = (live: LiveRun, call: CallFacts): boolean => {
  * than `maxReadDelayMillis` is skipped: the read then begins too early for that write, and does not count for it.
  */
 export const beginVerificationRead = Effect.fnUntraced(function* (
-  live: LiveRun,
+  context: RunContext, engine: Engine,
   call: CallFacts
 ): Effect.fn.Return<void> {
-  const { context, engine } = live
   const { memory } = context.watch!.rootWatcher
   const readTool = call.spec.tool.name
   const doubts: Array<Doubt> = []
@@ -88,7 +88,7 @@ export const beginVerificationRead = Effect.fnUntraced(function* (
     if (memory.doubtsOf(write).length === 0) continue
     // If the log fails, the read still runs, but does not count for this write.
     const lastSentAt = yield* Effect.orElseSucceed(
-      readLastSentAt(live, { doubt, source: { memory }, write }),
+      readLastSentAt(context, engine, { doubt, source: { memory }, write }),
       () => Infinity
     )
     if (lastSentAt + landsWithinMillis - engine.instant().time > maxReadDelayMillis) continue
@@ -106,22 +106,22 @@ export type VerifiedDoubts = ReadonlyArray<readonly [Doubt, VerificationRead]>
  * because a sibling call may consume a verification read first.
  */
 export const prepareVerifiedDoubts = Effect.fnUntraced(function* (
-  live: LiveRun,
+  context: RunContext, engine: Engine,
   { contract }: CallSpec,
   findMatches: () => ReadonlyArray<Match>
 ): Effect.fn.Return<() => VerifiedDoubts, LogError> {
-  const verificationReads = findVerificationReads(live)
+  const verificationReads = findVerificationReads(context)
   if (verificationReads === undefined || verificationReads.isEmpty) return () => []
   const landedAtByDoubt = new Map<Doubt, number>()
-  for (const match of findMatches().filter((earlier) => mayBeVerified(live, earlier))) {
+  for (const match of findMatches().filter((earlier) => mayBeVerified(context, earlier))) {
     // Outside a job, use the end of the write. The read may have run without a log too, and then it could not have
     // waited for a later request that only the log shows.
-    const lastSentAt = live.engine.job === undefined ? match.write.endedAt : yield* readLastSentAt(live, match)
-    landedAtByDoubt.set(match.doubt, lastSentAt + landsWithinMillisOf(contract, live.context.services))
+    const lastSentAt = engine.job === undefined ? match.write.endedAt : yield* readLastSentAt(context, engine, match)
+    landedAtByDoubt.set(match.doubt, lastSentAt + landsWithinMillisOf(contract, context.services))
   }
   return () =>
     [...landedAtByDoubt].flatMap(([doubt, landedAt]) => {
-      const verificationRead = verificationReads.find(doubt, live.context.turn!.response!)
+      const verificationRead = verificationReads.find(doubt, context.turn!.response!)
       return verificationRead !== undefined && verificationRead.at >= landedAt
         ? [[doubt, verificationRead] as const]
         : []
@@ -133,7 +133,7 @@ export const prepareVerifiedDoubts = Effect.fnUntraced(function* (
  * model may have misread, and whoever checks them must know of the duplicate.
  */
 export const recordRepeatAfterRead = (
-  { engine }: LiveRun,
+  engine: Engine,
   verifiedDoubts: VerifiedDoubts
 ): Effect.Effect<void, LogError> =>
   Effect.forEach(

@@ -48,12 +48,12 @@ export const awaitLandingBeforeUndo = (
   key: string,
   limitMillis: number
 ): Effect.Effect<boolean> => {
-  const requests = listInFlight(live).filter((request) => request.key === key)
+  const requests = listInFlight(live.context, live.engine).filter((request) => request.key === key)
   if (requests.length === 0) return Effect.succeed(true)
   const { landsAt: until, tool } = findLastToLand(requests)
-  const now = nowOf(live)
+  const now = nowOf(live.engine)
   if (until - now > limitMillis) return Effect.succeed(false)
   const waits = (outermostOf(live).landingWaits ??= new LandingWaits())
   waits.addUndoWait(now, until)
-  return Effect.as(whileDelayed(live, spec, { before: "undo", key, tool, until }, awaitLanding(live, requests)), true)
+  return Effect.as(whileDelayed(live, spec, { before: "undo", key, tool, until }, awaitLanding(live.engine, requests)), true)
 }

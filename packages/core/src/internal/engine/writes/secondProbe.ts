@@ -13,7 +13,7 @@ import type { LiveRun } from "../state/liveRun.ts"
 const maxWaitMillis = 60_000
 
 /** Short enough that a stopped attempt still ends within its `drain`. */
-const pollMillisOf = ({ drainMillis }: LiveRun): number => Math.max(1, Math.min(100, drainMillis / 2))
+const pollMillisOf = (drainMillis: number): number => Math.max(1, Math.min(100, drainMillis / 2))
 
 /** A timeout ends an attempt, but the plan still wants to know. After any other stop, nobody waits for the answer. */
 const isAnswerWanted = (live: LiveRun, { isOver, signal, spec: { index } }: Attempt): boolean =>
@@ -61,7 +61,7 @@ export const askUntilLanded = Effect.fnUntraced(function* (
   const fate = classifyFailedWrite(spec.tool, /* isWrite */ true, errors)
   const mayBeEarly = first.answer === "no" && millis > 0 && (fate === "inDoubt" || fate === "unclear")
   if (!mayBeEarly) {
-    if (first.answer !== "unknown") markLanded(live, key)
+    if (first.answer !== "unknown") markLanded(live.context, live.engine, key)
     return first
   }
   if (millis > maxWaitMillis || isRetriedUnderKey(attempt, write) || !isAnswerWanted(live, attempt))
@@ -70,16 +70,16 @@ export const askUntilLanded = Effect.fnUntraced(function* (
   const wait = Effect.gen(function* () {
     while (remainingMillis() > 0 && isAnswerWanted(live, attempt))
       yield* Effect.raceFirst(
-        sleepOn(live, Math.min(remainingMillis(), pollMillisOf(live))),
+        sleepOn(live.engine, Math.min(remainingMillis(), pollMillisOf(live.drainMillis))),
         live.landingWaits!.awaitTick()
       )
   })
-  const until = nowOf(live) + Math.max(0, remainingMillis())
+  const until = nowOf(live.engine) + Math.max(0, remainingMillis())
   yield* whileDelayed(live, spec, { before: "probe", key, tool: spec.tool.name, until }, wait)
   if (remainingMillis() > 0) return { answer: "unknown" }
   const secondProbes = (attempt.ensureRepeatProtection().secondProbes ??= { askedAt: 0, ruledOutKeys: [] })
   secondProbes.askedAt = live.engine.activeMillis()
-  markLanded(live, key)
+  markLanded(live.context, live.engine, key)
   const second = yield* ask
   if (second.answer === "no") secondProbes.ruledOutKeys.push(key)
   return second
@@ -92,6 +92,6 @@ export const askUntilLanded = Effect.fnUntraced(function* (
 export const drainEndForSecondProbe = (live: LiveRun, attempt: Attempt): number => {
   const isWaiting = attempt.phase !== "starting" && live.landingWaits?.isWaiting(attempt.spec.index) === true
   if (isWaiting && isAnswerWanted(live, attempt))
-    return live.engine.activeMillis() + Math.max(live.drainMillis, pollMillisOf(live))
+    return live.engine.activeMillis() + Math.max(live.drainMillis, pollMillisOf(live.drainMillis))
   return (attempt.repeatProtection?.secondProbes?.askedAt ?? -Infinity) + live.drainMillis
 }

@@ -35,7 +35,7 @@ export const asResultOfCommit = (success: codec.AnySchema | undefined): { readon
 /** An attempt that was left behind may send until it ends, so its `landsWithin` always counts. */
 const findInFlight = ({ call, key, live }: OpenWrite, end?: Over): Pick<WriteWait, "inFlight"> => {
   const millis = landsWithinMillisOf(call.spec.contract, live.context.services)
-  const landsAt = listInFlight(live).find((request) => request.key === key)?.landsAt
+  const landsAt = listInFlight(live.context, live.engine).find((request) => request.key === key)?.landsAt
   const since = end?.type === "leftBehind" ? live.engine.instant().time : landsAt && landsAt - millis
   return omitUndefined({ inFlight: since === undefined ? undefined : { since, millis } })
 }

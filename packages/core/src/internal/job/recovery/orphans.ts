@@ -51,7 +51,7 @@ export const recoverOrphan = (live: LiveRun, call: CallFacts): void => {
   const effectsInFlight = call.history.ownEffects.filter(({ state }) => state === "running")
   const actsAtStart = Contract.actsAtStart(contract)
   // the handler never ran, because a changed contract forbade a repetition
-  if (actsAtStart && wasHandlerWithheld(live, call)) return endOrphan(live, call, "failure")
+  if (actsAtStart && wasHandlerWithheld(live.recovery, call)) return endOrphan(live, call, "failure")
   const keys = actsAtStart ? [idempotencyKeyOf(live.run.opening, call.spec, 0)] : effectsInFlight.map(({ key }) => key)
   const heldWrites = heldWritesOf(live)
   const verdicts = keys.map((key) => heldWrites.verdicts.findAnswer({ live, call, key }))
@@ -75,7 +75,7 @@ export const recoverOrphan = (live: LiveRun, call: CallFacts): void => {
   const needsProbe = verdicts.includes(undefined) || (actsAtStart && verdicts[0] === "yes")
   if (probe === undefined || !needsProbe) return decide([])
   probeOrphan(live, call, { contract, probe, keys }, (answers, found) => {
-    for (const [i, key] of keys.entries()) if (answers[i] === "yes") markLanded(live, key)
+    for (const [i, key] of keys.entries()) if (answers[i] === "yes") markLanded(live.context, live.engine, key)
     if (actsAtStart && found !== undefined) endWithFoundResult(live, call, found)
     else decide(answers)
   })
@@ -220,7 +220,7 @@ const decideOrphanEnd = (
   // contract has
   const isInDoubt = actsAtStart
     ? mayHaveActed
-    : (effectsCutOff.some(lacksOutcome) && hasProbe(contract)) || findUnsafeEffect(live, call, true) !== undefined
+    : (effectsCutOff.some(lacksOutcome) && hasProbe(contract)) || findUnsafeEffect(live.recovery, call, true) !== undefined
   const effect: EffectFact | undefined = mayHaveActed
     ? {
         ordinal: 0,

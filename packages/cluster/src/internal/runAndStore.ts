@@ -23,7 +23,7 @@ import * as Exit from "effect/Exit"
 import * as Errors from "../ProgramError.ts"
 import { Runner } from "../Runner.ts"
 import { reportDefect } from "./defects.ts"
-import { keeperOf } from "./definition.ts"
+import { serviceNameOfProgram } from "./definition.ts"
 import { reportFailureIfScheduled } from "./schedule/entries.ts"
 import {
   findResult,
@@ -106,8 +106,7 @@ const runAndStore = Effect.fnUntraced(function* <I, A, E>(
   const unreadableResult = hasUnreadMessage(job) ? undefined : findResult(job)
   if (tag === "Diverged" && unreadableResult !== undefined) return unreadableResult
 
-  // `keeper` is the name by which the inbox knows this Program
-  const waitingJob = { keeper: keeperOf(program.name), log, session: id, tryFor: program.tryForMillis }
+  const waitingJob = { serviceName: serviceNameOfProgram(program.name), log, session: id, tryFor: program.tryForMillis }
   const stoppedAt = job.mail.find(isStopMark)?.at
   const storedReason: WaitReason | undefined = defect === undefined ? reason : { _tag: "Defect", why: defect.why }
   const wait = storedReason && (yield* recordWait({ ...waitingJob, stoppedAt }, storedReason))

@@ -18,7 +18,7 @@ import * as Option from "effect/Option"
 import { Scope } from "effect/Scope"
 import { ParentSpan } from "effect/Tracer"
 import { Runner } from "../Runner.ts"
-import { keeperOf } from "./definition.ts"
+import { serviceNameOfProgram } from "./definition.ts"
 import { buildWhenAwaited } from "./lateServices.ts"
 import { type Own, replayOnly, runSession, unlessDeleted } from "./runSession.ts"
 import type { StoredJob, StoredRequest } from "./storedJob.ts"
@@ -82,7 +82,7 @@ const runCode = Effect.fnUntraced(function* <I, A, E>(
     Effect.provideService(HeldKey, keyDigest),
     Effect.provideService(SessionService, {
       session: id,
-      name: keeperOf(name),
+      name: serviceNameOfProgram(name),
       runner: jobRunner,
       awaitServices: ownServices?.await
     }),

@@ -10,7 +10,7 @@ import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { Program, Runner } from "../../src/index.ts"
-import { keeperOf } from "../../src/internal/definition.ts"
+import { serviceNameOfProgram } from "../../src/internal/definition.ts"
 import { awaitStatus, makeAlerts, onRunner, until } from "./checkout.ts"
 
 const Remind = Program.make("Remind", { input: Schema.Int, success: Schema.String })
@@ -81,7 +81,7 @@ describe.concurrent("a long sleep", () => {
         })
         yield* makeRounds({
           log,
-          keeper: keeperOf("Remind"),
+          serviceName: serviceNameOfProgram("Remind"),
           tools: Effect.succeed([]),
           onNotification: (entry) => Effect.sync(() => wakeUps.push(entry.kind))
         }).pipe(

@@ -9,7 +9,7 @@ import { findInboxIndex } from "@toolscope/core/internal/shared/runners"
 import { SqliteLog } from "@toolscope/durable"
 import { Effect, Latch, Schedule, Schema } from "effect"
 import { Program, Runner } from "../../src/index.ts"
-import { keeperOf } from "../../src/internal/definition.ts"
+import { serviceNameOfProgram } from "../../src/internal/definition.ts"
 import { approve, onRunner, poll } from "./checkout.ts"
 import { newFile } from "./files.ts"
 
@@ -56,7 +56,7 @@ describe.concurrent("a runner", () => {
             for (const { id } of yield* Session.questions(log, "job")) yield* Session.answer(log, "job", id, true)
             const runner = { quickPausesMillis: [], repeatsUndos: false, tryForMillis: 0, describeFailure: String }
             yield* Session.run(code, { id: "job", log, drain: 0, onInterrupt: "handOver" }).pipe(
-              Effect.provideService(SessionService, { session: "job", name: keeperOf("Job"), runner }),
+              Effect.provideService(SessionService, { session: "job", name: serviceNameOfProgram("Job"), runner }),
               // the job is suspended until the time that the service has named
               Effect.retry({ while: (error) => error._tag === "Suspended", schedule: Schedule.spaced("1 second") }),
               Effect.raceFirst(reachedLastCall.await)

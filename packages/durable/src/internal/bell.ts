@@ -11,10 +11,10 @@ export const bellChannel = (sql: SqlClient): Fragment =>
   sql`'toolscope ' || CAST(to_regclass(CAST(${"toolscope_mail"} AS text)) AS oid)`
 
 /** The payload that says that a job has a reply or a signal. */
-export type MailNotice = readonly ["mail", keeper: string, session: string]
+export type MailNotice = readonly ["mail", serviceName: string, session: string]
 
-export const ringForMail = (sql: SqlClient, keeper: string, session: string): Effect.Effect<void> => {
-  const notice: MailNotice = ["mail", keeper, session]
+export const ringForMail = (sql: SqlClient, serviceName: string, session: string): Effect.Effect<void> => {
+  const notice: MailNotice = ["mail", serviceName, session]
   const ring = sql`SELECT 1 FROM pg_notify(${bellChannel(sql)}, ${JSON.stringify(notice)})`
   return Effect.ignore(Effect.withTracerEnabled(ring, false))
 }

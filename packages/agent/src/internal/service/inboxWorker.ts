@@ -8,7 +8,7 @@
  * An entry's `owner` is who must act on it, the runtime or a person. A chat's owner is its user.
  */
 import { type Inbox, type Log, Session, type Tool } from "@toolscope/core"
-import { defaultService, keeperOfService } from "@toolscope/core/internal/shared/chats"
+import { defaultService, serviceNameOfChat } from "@toolscope/core/internal/shared/chats"
 import { type SessionService, makeRounds } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import { listCallableTools } from "../loop/run/runTools.ts"
@@ -25,7 +25,7 @@ import { isDeleted } from "./records.ts"
 import { openAppRunner, type AppRunner, type AppRunnerOptions } from "./reply/appRunner.ts"
 
 /** The name that the sessions of a service store, so that no other service on its log works on their inbox entries. */
-const keeperNameOf = ({ serviceName = defaultService }: Settings): string => keeperOfService(serviceName)
+const storedServiceNameOf = ({ serviceName = defaultService }: Settings): string => serviceNameOfChat(serviceName)
 
 /** Only a service that may have background calls pays for the family of a chat: one more read before each write. */
 const mayHaveBackgroundCalls = ({ background = [], tools }: Settings): boolean =>
@@ -39,7 +39,7 @@ export const makeSessionService = (
 ): NonNullable<typeof SessionService.Service> => ({
   session,
   user,
-  name: keeperNameOf(options),
+  name: storedServiceNameOf(options),
   head: mayHaveBackgroundCalls(options) ? chatOf(session) : undefined
 })
 
@@ -105,7 +105,7 @@ export const startInboxWorker = (
   return makeRounds({
     ...options.inbox,
     log,
-    keeper: keeperNameOf(options),
+    serviceName: storedServiceNameOf(options),
     family: mayHaveBackgroundCalls(options) ? { headOf: chatOf, membersOf: listFamilySessions } : undefined,
     // Background tools come last, because the last tool with a name wins.
     tools: Effect.map(listTools, (tools) => [...tools, ...background]),

@@ -2,7 +2,7 @@
  * Says for what a job waits, as far as its log shows it.
  */
 import type { Inbox, Log } from "@toolscope/core"
-import { serviceOfKeeper } from "@toolscope/core/internal/shared/chats"
+import { chatNameOfService } from "@toolscope/core/internal/shared/chats"
 import {
   findRestTick,
   findWait,
@@ -132,9 +132,9 @@ export const readJobState = Effect.fnUntraced(function* (
   stored: Omit<StoredJob, "id" | "records">
 ): Effect.fn.Return<JobState | undefined, Log.LogError> {
   const { mail, ticks } = stored
-  const keeper = ticks.findLast((tick) => tick.keeper !== undefined)?.keeper ?? ""
-  if (ticks.some(isStoredTurn) || serviceOfKeeper(keeper) !== undefined) return undefined
-  const isServed = keeper !== ""
+  const serviceName = ticks.findLast((tick) => tick.keeper !== undefined)?.keeper ?? ""
+  if (ticks.some(isStoredTurn) || chatNameOfService(serviceName) !== undefined) return undefined
+  const isServed = serviceName !== ""
   const job = { ...stored, id, records: yield* readRecords(log, id) }
   const isUnfinished = ["open", "died"].includes(statusIn(ticks))
   const stoppedAt =

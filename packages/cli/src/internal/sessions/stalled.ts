@@ -4,7 +4,7 @@
  */
 import type { Log, Session } from "@toolscope/core"
 import type { CallReport } from "@toolscope/core/Format"
-import { serviceOfKeeper } from "@toolscope/core/internal/shared/chats"
+import { chatNameOfService } from "@toolscope/core/internal/shared/chats"
 import { hasFailedForNow, readServiceName } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 
@@ -32,5 +32,5 @@ export const isLeftInRead = (
   const open = runs.filter(({ state }) => state !== "ended")
   if (open.length === 0) return Effect.map(log.read(id), hasFailedForNow)
   if (!open.every(isCutOffInReads)) return Effect.succeed(false)
-  return Effect.map(readServiceName(log, id), (keeper) => serviceOfKeeper(keeper) === undefined)
+  return Effect.map(readServiceName(log, id), (serviceName) => chatNameOfService(serviceName) === undefined)
 }

@@ -2,7 +2,7 @@
  * The state of a stored session, derived from its log and from whether its process still runs.
  */
 import { type Log, type Report, Session } from "@toolscope/core"
-import { findWakeTime, programKeeperPrefix } from "@toolscope/core/internal/shared/inbox"
+import { findWakeTime, programServicePrefix } from "@toolscope/core/internal/shared/inbox"
 import { mayReportFailure } from "@toolscope/core/internal/shared/reports"
 import type { Tick } from "@toolscope/core/internal/shared/runners"
 import type { SqlLog } from "@toolscope/durable"
@@ -33,7 +33,7 @@ export interface Progress {
 }
 
 const isSleepingProgram = (ticks: ReadonlyArray<Tick>): boolean =>
-  findWakeTime(ticks) !== undefined && ticks.some(({ keeper }) => keeper?.startsWith(programKeeperPrefix))
+  findWakeTime(ticks) !== undefined && ticks.some(({ keeper }) => keeper?.startsWith(programServicePrefix))
 
 export const progressOf = (
   log: Log.Log,

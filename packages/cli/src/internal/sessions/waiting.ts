@@ -2,7 +2,7 @@
  * `toolscope sessions stop`, and the facts that `sessions show` adds for a job that waits.
  */
 import { type Log, Session } from "@toolscope/core"
-import { serviceOfKeeper } from "@toolscope/core/internal/shared/chats"
+import { chatNameOfService } from "@toolscope/core/internal/shared/chats"
 import { findWakeTime, isStopMark, readServiceName, stopAsOperator } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import { fault, Refusal } from "../refusal.ts"
@@ -48,12 +48,12 @@ export const stopSession = Effect.fnUntraced(function* (
   session: Summary
 ): Effect.fn.Return<Printed, Refusal> {
   const { id } = session
-  const keeper = yield* orRefuse(target, readServiceName(log, id))
-  if (serviceOfKeeper(keeper) !== undefined)
+  const serviceName = yield* orRefuse(target, readServiceName(log, id))
+  if (chatNameOfService(serviceName) !== undefined)
     return yield* refuse(`${id} is a chat, which continues with its next message: stop its reply with chat.stop`)
   const isStopped = yield* orRefuse(target, stopAsOperator(log, id, userName()))
   const current = yield* orRefuse(target, summaryOf(log, session))
   if (!isStopped) return yield* refuse(`nothing was stopped: ${id} is ${current.state}`)
-  const rest = isOver(current) ? "" : `: ${describeRestOfStop(keeper !== "")}`
+  const rest = isOver(current) ? "" : `: ${describeRestOfStop(serviceName !== "")}`
   return { json: { session: id }, text: `stopped ${oneLine(id)}${rest}\n` }
 })

@@ -9,7 +9,7 @@ import type { LogError } from "@toolscope/core/Log"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type { Runner } from "../../Runner.ts"
-import { keeperOf } from "../definition.ts"
+import { serviceNameOfProgram } from "../definition.ts"
 import { withRealSleeps } from "../pollClock.ts"
 import { findRequest, isUnfinished, readJob } from "../storedJob.ts"
 import {
@@ -89,7 +89,7 @@ const tendLine = Effect.fnUntraced(function* (
   if ((yield* Clock.currentTimeMillis) < movedAt + waitForMillis) return
   // the cause `crashes` needs a person at once, and this job has had its wait
   const error = describeStandstill(line, head.places)
-  yield* recordStuck(log, first.job, { cause: "crashes", error, keeper: keeperOf(program.name) })
+  yield* recordStuck(log, first.job, { cause: "crashes", error, keeper: serviceNameOfProgram(program.name) })
 })
 
 /** Without limits, this ends as soon as no job of an earlier deploy waits. */

@@ -1,5 +1,5 @@
 /** Listens to the notifications of other processes, which name a new request, a reply, or a job that has mail. */
-import { programKeeperPrefix } from "@toolscope/core/internal/shared/inbox"
+import { programServicePrefix } from "@toolscope/core/internal/shared/inbox"
 import { announceReply } from "@toolscope/core/internal/shared/runners"
 import type { SqlLog } from "@toolscope/durable"
 import { type MailNotice, makeBatcher } from "@toolscope/durable/internal/shared/runners"
@@ -33,11 +33,11 @@ export const listen = Effect.fnUntraced(
         const caller = callers.find(notice[1])
         if (caller !== undefined) runFork(readReply(caller))
       } else {
-        const [, keeper, session] = notice
+        const [, serviceName, session] = notice
         const isOurs = sharding.hasShardId(sharding.getShardId(EntityId.make(session), "default"))
         // without the job's Program, we would only ring again
-        if (isOurs && served.programs.has(keeper.slice(programKeeperPrefix.length)))
-          runFork(announceReply(log, session, keeper))
+        if (isOurs && served.programs.has(serviceName.slice(programServicePrefix.length)))
+          runFork(announceReply(log, session, serviceName))
       }
     }
 

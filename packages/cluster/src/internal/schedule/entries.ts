@@ -17,7 +17,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { Runner } from "../../Runner.ts"
-import { keeperOf } from "../definition.ts"
+import { serviceNameOfProgram } from "../definition.ts"
 import { Served } from "../served.ts"
 import { idOf, parseId } from "./cron.ts"
 
@@ -34,7 +34,7 @@ export const reportFailureIfScheduled = Effect.fnUntraced(function* (
   const name = parseId(id)?.schedule
   if (name === undefined || Context.get(cluster, Served).schedules.get(name)?.program !== program) return
   yield* reportStalledSession(log, `${name}/failures`, {
-    keeper: keeperOf(program),
+    keeper: serviceNameOfProgram(program),
     tool,
     why: `a job of the schedule "${name}" has failed`,
     error: `${id} has failed: ${failure}. Later failures share this entry, so list the failed jobs of "${program}" before you close it`,
@@ -58,7 +58,7 @@ export const reportMissedTimes = Effect.fnUntraced(function* (
   const jobs = first === last ? idOf(name, first) : `${idOf(name, first)} to ${idOf(name, last)}`
   const error = `not started: ${jobs}. Retry this entry to start each time, or close it to drop them`
   const session = idOf(idOf(name, first), last)
-  const stall = { keeper: keeperOf(program), tool, why, error, canRetry: true }
+  const stall = { keeper: serviceNameOfProgram(program), tool, why, error, canRetry: true }
   yield* reportStalledSession((yield* Runner).log, session, stall)
   yield* logWarning(`toolscope: ${why}: the inbox can still start ${jobs}`)
 })

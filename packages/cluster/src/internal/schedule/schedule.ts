@@ -19,7 +19,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { Runner } from "../../Runner.ts"
 import { prepareAndCheck, start } from "../caller.ts"
-import { type Definition, keeperOf } from "../definition.ts"
+import { type Definition, serviceNameOfProgram } from "../definition.ts"
 import { admitRequest } from "../firstRequest.ts"
 import { checkIds } from "../ids.ts"
 import { untilReachable } from "../inJob.ts"
@@ -80,7 +80,7 @@ const findMistakeInOptions = ({ input, name, timeZone: _, ...others }: Partial<S
 
 const leaveToPerson = (program: string, id: string, why: string): Effect.Effect<unknown, LogError, Runner> =>
   Runner.use(({ log }) =>
-    recordWait({ keeper: keeperOf(program), log, session: id, tryFor: 0 }, { _tag: "Defect", why })
+    recordWait({ serviceName: serviceNameOfProgram(program), log, session: id, tryFor: 0 }, { _tag: "Defect", why })
   )
 
 const mayHaveRunMessage =

@@ -11,21 +11,21 @@ import { questionsOf } from "../job/read/storedQuestions.ts"
 import type { Tick } from "../log/encode.ts"
 import type { InboxRecords } from "../log/inbox/records.ts"
 import { concernsQuestion } from "../log/inbox/signs.ts"
-import { programKeeperPrefix } from "../log/programMailbox.ts"
+import { programServicePrefix } from "../log/programMailbox.ts"
 import { findRestTick } from "../log/waiting.ts"
 
 /** Most jobs have ended or wait again by then, and need no follow-up. */
 const followUpAfterMillis = 20_000
 
 export interface JobFacts {
-  readonly keeper: string
+  readonly serviceName: string
   readonly ticks: ReadonlyArray<Tick>
   readonly records: InboxRecords
 }
 
 /** Follows only from ticks and records that renew the index. With any other, the index would say that it is due too early. */
-export const findFollowUpTime = ({ keeper, records, ticks }: JobFacts): number | undefined => {
-  if (!keeper.startsWith(programKeeperPrefix)) return undefined
+export const findFollowUpTime = ({ serviceName, records, ticks }: JobFacts): number | undefined => {
+  if (!serviceName.startsWith(programServicePrefix)) return undefined
   const lastWait = findLastWait(records)
   const wakeTimes = lastWait === undefined ? [] : listWakeCauses(records, lastWait).map(([at]) => at)
   const roundBeganAt = ticks[0]?.round === undefined ? undefined : ticks[0].time

@@ -8,7 +8,7 @@ import { isUnfinished } from "../job/inbox/stuck.ts"
 import { outermostPlaceIn, type Tick } from "../log/encode.ts"
 import { longHistoryTicks } from "../log/inbox/signs.ts"
 import type { ListedStall } from "../log/inbox/stallRecords.ts"
-import { programKeeperPrefix } from "../log/programMailbox.ts"
+import { programServicePrefix } from "../log/programMailbox.ts"
 import { roundIn } from "../log/rounds.ts"
 import { shortHash } from "../run/unsettledWrites.ts"
 
@@ -32,16 +32,16 @@ const hasSeveralFanouts = (ticks: ReadonlyArray<Tick>): boolean => {
 }
 
 /**
- * Returns the entry, if the job needs one. `keeper` is the stored name of the `Chat` or `Program` that runs the job.
+ * Returns the entry, if the job needs one. `serviceName` is the stored name of the `Chat` or `Program` that runs the job.
  */
 export const findLongHistory = (
   session: string,
-  keeper: string,
+  serviceName: string,
   ticks: ReadonlyArray<Tick>
 ): ListedStall | undefined => {
-  if (!keeper.startsWith(programKeeperPrefix)) return undefined
+  if (!serviceName.startsWith(programServicePrefix)) return undefined
   const tickAtLimit = ticks.find(({ seq }) => seq >= longHistoryTicks)
   if (tickAtLimit === undefined || !isUnfinished(ticks) || !hasSeveralFanouts(ticks)) return undefined
   const id = shortHash(session, longHistoryTool, roundIn(ticks))
-  return { id, at: Math.floor(tickAtLimit.time), keeper, tool: longHistoryTool, why, error, canRetry: false }
+  return { id, at: Math.floor(tickAtLimit.time), keeper: serviceName, tool: longHistoryTool, why, error, canRetry: false }
 }

@@ -19,7 +19,7 @@ const sameOutageWithinMillis = 3_600_000
 /** The open entries of a service's jobs behind one outage, oldest first. Stops after the page that has reached `count`. */
 export const listJobsBehind = Effect.fnUntraced(function* (
   log: Log,
-  keeper: string,
+  serviceName: string,
   outage: string,
   { count = Infinity, since }: { readonly count?: number; readonly since?: number } = {}
 ): Effect.fn.Return<ReadonlyArray<InboxEntry>, LogError> {
@@ -27,7 +27,7 @@ export const listJobsBehind = Effect.fnUntraced(function* (
   if (index === undefined) return []
   yield* index.refresh("all")
   const isBehind = (row: Row): boolean =>
-    row.state === "review" && row.entry.outage === outage && keeperColumnValues(keeper).includes(row.keeper)
+    row.state === "review" && row.entry.outage === outage && keeperColumnValues(serviceName).includes(row.keeper)
   const entries: Array<InboxEntry> = []
   for (
     let after: Position | undefined = since === undefined ? undefined : { at: since, id: "" };
@@ -44,13 +44,13 @@ export const listJobsBehind = Effect.fnUntraced(function* (
 /** Returns the entry with the number of its jobs, or `undefined` if an older entry speaks for it. */
 export const toAlertOfOutage = Effect.fnUntraced(function* (
   log: Log,
-  keeper: string,
+  serviceName: string,
   entry: InboxEntry,
   triesLastMillis: number
 ): Effect.fn.Return<(InboxEntry & { readonly jobs?: number }) | undefined, LogError> {
   if (entry.outage === undefined) return entry
   const since = entry.at - Math.min(triesLastMillis, sameOutageWithinMillis)
-  const [oldest] = yield* listJobsBehind(log, keeper, entry.outage, { count: 1, since })
+  const [oldest] = yield* listJobsBehind(log, serviceName, entry.outage, { count: 1, since })
   if (oldest !== undefined && compareByPosition({ entry: oldest }, { entry }) < 0) return undefined
-  return { ...entry, jobs: Math.max(1, (yield* listJobsBehind(log, keeper, entry.outage)).length) }
+  return { ...entry, jobs: Math.max(1, (yield* listJobsBehind(log, serviceName, entry.outage)).length) }
 })

@@ -16,7 +16,7 @@ import { makeRounds, repeatRounds, startWorker, type Worker } from "./worker.ts"
 
 interface Member {
   /** The names under which the index lists the entries of this Program. */
-  readonly keepers: ReadonlyArray<string>
+  readonly serviceNames: ReadonlyArray<string>
   readonly hasDueEntries: Latch.Latch
 }
 
@@ -27,17 +27,17 @@ export class SharedWorker {
 
   /** Works on the entries of one Program until the scope closes. All members must have the same log. */
   join<R>(worker: Worker<R>): Effect.Effect<void, never, R | Scope.Scope> {
-    const listDueKeepers = findInboxIndex(worker.log)?.dueKeepers
+    const listDueServiceNames = findInboxIndex(worker.log)?.dueServiceNames
     // the log of a sweep is in memory, where a further worker costs nothing
-    if (listDueKeepers === undefined) return Effect.asVoid(startWorker(worker))
+    if (listDueServiceNames === undefined) return Effect.asVoid(startWorker(worker))
 
     const dispatchVisits = (now: number) => {
-      const allKeepers = [...this.members].flatMap(({ keepers }) => keepers)
-      return Effect.map(listDueKeepers(now, allKeepers), (dueKeepers) => this.notifyMembers(dueKeepers))
+      const allServiceNames = [...this.members].flatMap(({ serviceNames }) => serviceNames)
+      return Effect.map(listDueServiceNames(now, allServiceNames), (dueServiceNames) => this.notifyMembers(dueServiceNames))
     }
     return Effect.gen({ self: this }, function* () {
       const { runLastRound, runRound, visitDueSessions } = yield* makeRounds({ ...worker, dispatchVisits })
-      const member: Member = { keepers: keeperColumnValues(worker.keeper), hasDueEntries: Latch.makeUnsafe() }
+      const member: Member = { serviceNames: keeperColumnValues(worker.serviceName), hasDueEntries: Latch.makeUnsafe() }
       this.members.add(member)
       yield* Effect.addFinalizer(() => {
         this.members.delete(member)
@@ -51,8 +51,8 @@ export class SharedWorker {
     })
   }
 
-  private notifyMembers(dueKeepers: ReadonlyArray<string>): void {
-    for (const { hasDueEntries, keepers } of this.members)
-      if (keepers.some((keeper) => dueKeepers.includes(keeper))) hasDueEntries.openUnsafe()
+  private notifyMembers(dueServiceNames: ReadonlyArray<string>): void {
+    for (const { hasDueEntries, serviceNames } of this.members)
+      if (serviceNames.some((serviceName) => dueServiceNames.includes(serviceName))) hasDueEntries.openUnsafe()
   }
 }

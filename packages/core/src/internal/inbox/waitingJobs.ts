@@ -24,7 +24,7 @@ type Item = Row & { readonly pendingNotification?: string; readonly unsettledWri
 
 export interface WaitingJob {
   readonly session: string
-  readonly keeper: string
+  readonly serviceName: string
   readonly history: History
   readonly records: InboxRecords
   readonly wait: Wait
@@ -45,14 +45,14 @@ const makeItemOfWait = (
   job: Omit<WaitingJob, "nextClaimTime">,
   { call: id, entry, key, why }: WriteWait
 ): ReadonlyArray<Item> => {
-  const { history, keeper, records, session, wait } = job
+  const { history, serviceName, records, session, wait } = job
   const storedCall = listCalls(history).find(
     ({ call, storedRun }) => callId(session, storedRun.run.opening.place, call.spec.index) === id
   )
   if (storedCall === undefined || entry === undefined || key === undefined) return []
   const fields = { id: entry, kind: "doubt", ...job.describeCall(storedCall), at: wait.since, key, error: why } as const
   const closed = records.closingOf(entry)
-  const idleRow = { keeper, personAt: neverMillis, expiresAt: neverMillis, due: neverMillis }
+  const idleRow = { keeper: serviceName, personAt: neverMillis, expiresAt: neverMillis, due: neverMillis }
   return closed === undefined
     ? [{ ...idleRow, state: "open", entry: { ...fields, owner: "person" } }]
     : [{ ...idleRow, state: "closed", entry: { ...fields, owner: "nobody", closed } }]

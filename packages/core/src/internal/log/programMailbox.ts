@@ -4,4 +4,4 @@ export const programMailboxSuffix = "#toolscope-program"
 export const programMailboxOf = (session: string): string => session + programMailboxSuffix
 
 /** Begins the stored name of the service that works on the inbox entries of a `Program`. */
-export const programKeeperPrefix = "program "
+export const programServicePrefix = "program "

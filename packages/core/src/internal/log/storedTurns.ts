@@ -13,7 +13,7 @@ export const isConversationOwner = (user: string): boolean => user.startsWith(co
 
 /**
  * Judges by the first tick of a session. Its `keeper`, the service that runs it, is empty for a conversation. A chat's
- * keeper has a name, so a chat whose user happens to have our prefix does not match.
+ * service has a name, so a chat whose user happens to have our prefix does not match.
  */
 export const isStoredTurn = (firstTick: Pick<Tick, "keeper" | "user"> | undefined): boolean =>
   firstTick?.keeper === "" && firstTick.user?.startsWith(conversationPrefix) === true

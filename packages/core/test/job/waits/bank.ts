@@ -100,7 +100,7 @@ export const makeRunner = (log: Log.Log = Log.memory(), tryFor = 3_600_000, sett
     if (!(error instanceof JobWaits)) return describeFailure(exit.cause)
     // these tests tell a failure that has reached the code from a call that is held
     if (error.reason._tag === "Outage" && error.reason.why.startsWith("failed: ")) return error.reason.why
-    const wait = yield* recordWait({ keeper: "shop", log, session: id, tryFor }, error.reason)
+    const wait = yield* recordWait({ serviceName: "shop", log, session: id, tryFor }, error.reason)
     return wait?.for ?? describeFailure(exit.cause)
   })
   /** Runs a job again while it waits for a service. */

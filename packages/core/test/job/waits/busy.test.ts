@@ -14,7 +14,7 @@ const watchAlerts = (log: Log.Log) => {
   const alerts: Array<Inbox.Entry & { readonly jobs?: number }> = []
   const onPerson = (entry: Inbox.Entry) => Effect.sync(() => alerts.push(entry))
   return Effect.as(
-    startWorker({ log, keeper: "shop", tools: Effect.succeed([]), waitFor: "30 seconds", onPerson }),
+    startWorker({ log, serviceName: "shop", tools: Effect.succeed([]), waitFor: "30 seconds", onPerson }),
     alerts
   )
 }

@@ -106,7 +106,7 @@ describe("the code gets the failure of a service that stays down", () => {
       const { price } = makeShop(outage(99), { retry: 1 })
       const { entries, log, run } = makeRunner()
       assert.strictEqual(yield* run(Effect.ignore(price)), "service")
-      yield* startWorker({ log, keeper: "shop", tools: Effect.succeed([]), onPerson: () => Effect.void })
+      yield* startWorker({ log, serviceName: "shop", tools: Effect.succeed([]), onPerson: () => Effect.void })
       yield* pass(11 * 60, 60)
       assert.include((yield* entries)[0]?.why, "Effect.timeout")
     }).pipe(Effect.scoped)

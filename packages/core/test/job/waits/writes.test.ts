@@ -92,7 +92,7 @@ describe.each([false, true])("with a gate: %s", (hasGate) => {
       const chargesAtAlert: Array<number> = []
       const onPerson = () => Effect.sync(() => chargesAtAlert.push(bank.charges.length))
       yield* run(checkout)
-      yield* Effect.forkChild(startWorker({ log, keeper: "shop", tools: Effect.succeed([]), onPerson }))
+      yield* Effect.forkChild(startWorker({ log, serviceName: "shop", tools: Effect.succeed([]), onPerson }))
       assert.match(yield* refusalOf("notHappened"), /may still arrive for 5 s/)
       yield* pass(20)
       assert.deepStrictEqual(chargesAtAlert, [1])

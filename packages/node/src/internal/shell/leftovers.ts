@@ -27,18 +27,18 @@ export class Kept implements LeftoverProcesses {
   /** The ways to kill that the model has read, and that no end of this owner has outdated. */
   readonly hints: Set<string> = new Set()
   private readonly families = new Set<Family>()
-  private readonly keeper: ChatProcessRegistry
+  private readonly registry: ChatProcessRegistry
   private readonly idleMillis: number
   private readonly onEnd: () => void
   private commands = 0
   private timer: NodeJS.Timeout | undefined
   private ending: Promise<void> | undefined
 
-  constructor(keeper: ChatProcessRegistry, idleMillis: number, onEnd: () => void) {
-    this.keeper = keeper
-    this.idleMillis = keeper === ofProcess ? Infinity : idleMillis
+  constructor(registry: ChatProcessRegistry, idleMillis: number, onEnd: () => void) {
+    this.registry = registry
+    this.idleMillis = registry === ofProcess ? Infinity : idleMillis
     this.onEnd = onEnd
-    keeper.add(this)
+    registry.add(this)
   }
 
   get isOpen(): boolean {
@@ -86,7 +86,7 @@ export class Kept implements LeftoverProcesses {
     const killAt = performance.now() + graceMillis
     await (this.families.size === 0 ? undefined : end([...this.families], () => performance.now() > killAt))
     for (const family of this.families) this.drop(family)
-    this.keeper.remove(this)
+    this.registry.remove(this)
     this.onEnd()
   }
 

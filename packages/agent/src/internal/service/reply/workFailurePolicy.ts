@@ -2,7 +2,7 @@
  * Decides what follows when work cannot be done: a retry, an entry in the inbox, or both.
  */
 import type { Log } from "@toolscope/core"
-import { defaultService, keeperOfService, reportStalledSession } from "@toolscope/core/internal/shared/chats"
+import { defaultService, serviceNameOfChat, reportStalledSession } from "@toolscope/core/internal/shared/chats"
 import { logError } from "@toolscope/core/internal/shared/mistakes"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -33,12 +33,12 @@ const maxFailures = 72
 
 export class WorkFailurePolicy {
   private readonly log: Store
-  private readonly keeperName: string
+  private readonly storedServiceName: string
   private readonly workItem: WorkItem
 
   constructor(log: Store, { serviceName = defaultService }: Settings, workItem: WorkItem) {
     this.log = log
-    this.keeperName = keeperOfService(serviceName)
+    this.storedServiceName = serviceNameOfChat(serviceName)
     this.workItem = workItem
   }
 
@@ -50,7 +50,7 @@ export class WorkFailurePolicy {
   ): LogEffect<undefined> {
     const tool = waitingTool ?? "chat"
     return Effect.as(
-      reportStalledSession(this.log, this.workItem.session, { keeper: this.keeperName, tool, why, error, canRetry }),
+      reportStalledSession(this.log, this.workItem.session, { keeper: this.storedServiceName, tool, why, error, canRetry }),
       undefined
     )
   }

@@ -18,7 +18,7 @@ export interface AskedQuestions {
   /** Says how the job waits, if it does. */
   readonly rest: Tick["rest"]
   /** The name of the service that runs the session. */
-  readonly keeper: string | undefined
+  readonly serviceName: string | undefined
 }
 
 /** With fewer open questions, a further statement for the version would cost more than it saves. */
@@ -37,9 +37,9 @@ export const readAskedQuestions = Effect.fnUntraced(function* (
   cachesByLog.get(log)?.remove(session)
   const snapshot = yield* readAtBookmark(log, session)
   const questions = snapshot.questions.map(({ question }) => question).filter(isForPerson)
-  const keeper = snapshot.ticks.findLast(({ keeper }) => keeper !== undefined)?.keeper
+  const serviceName = snapshot.ticks.findLast(({ keeper }) => keeper !== undefined)?.keeper
   const asked = {
-    keeper,
+    serviceName,
     byId: new Map(questions.map((one) => [one.id, one])),
     rest: findRestTick(snapshot.ticks)?.rest
   }

@@ -17,7 +17,7 @@ type Issues = ReadonlyArray<Pick<Issue, "message" | "pointer">>
 
 export interface UnreadableSignalsHost {
   readonly home: { readonly log: Log; readonly id: string }
-  readonly lateWork: { readonly keeperFields: { readonly keeper?: string } }
+  readonly lateWork: { readonly serviceFields: { readonly keeper?: string } }
   /** Writes to the log in the background. The job neither suspends nor returns before that has ended. */
   updateLog(update: Effect.Effect<unknown, LogError>): void
 }
@@ -62,7 +62,7 @@ export class UnreadableSignals {
 
   private report(signal: StoredSignal, issues: Issues): Effect.Effect<void, LogError> {
     const { id: session, log } = this.host.home
-    const { keeper = "" } = this.host.lateWork.keeperFields
+    const { keeper = "" } = this.host.lateWork.serviceFields
     const why = describeSignal(signal)
     const error = `${describeIssues(withPointersIntoValue(issues))}. ${remedy}`
     return Effect.gen(function* () {

@@ -9,9 +9,9 @@ import { warnOnce } from "../../data/mistakes.ts"
 import type { Doubt } from "../../plan/duplicateDecision.ts"
 import { entryIdOfDoubt } from "../../run/unsettledWrites.ts"
 
-/** The sessions that a worker covers: those of this keeper (the service that runs them) whose ids have this prefix. */
+/** The sessions that a worker covers: those of this service whose ids have this prefix. */
 interface WorkerCoverage {
-  readonly keeper: string
+  readonly serviceName: string
   readonly prefix?: string | undefined
   /** Continues a job that somebody in this process has just answered. The worker's next round covers any failure. */
   readonly onReply?: ((session: string) => void) | undefined
@@ -32,11 +32,11 @@ export const warnOfUnattendedEntry = (tool: string, id: string, services: Contex
  */
 export const warnIfUnattended = (
   log: Log,
-  keeper: string,
+  serviceName: string,
   doubts: ReadonlyArray<Doubt>,
   services: Context.Context<never>
 ): void => {
-  const workers = [...inboxWorkersOf(log)].filter((worker) => worker.keeper === keeper)
+  const workers = [...inboxWorkersOf(log)].filter((worker) => worker.serviceName === serviceName)
   for (const doubt of doubts) {
     const isCovered = workers.some(({ prefix = "" }) => doubt.session!.startsWith(prefix))
     if (!isCovered) warnOfUnattendedEntry(doubt.tool, entryIdOfDoubt(doubt), services)

@@ -42,6 +42,6 @@ it.live("the inbox finds the same entries from a bookmark as in the whole chat",
       ["approval", "doubt", "doubt"]
     )
     assert.deepStrictEqual(factsOf(brief), factsOf(whole))
-    assert.isBelow(brief.history.parts.size, whole.history.parts.size)
+    assert.isBelow(brief.history.eventsByPlace.size, whole.history.eventsByPlace.size)
   })
 )

@@ -9,10 +9,10 @@ import { damaged, type Snapshot } from "./format.ts"
 const toleranceMillis = 1e-6
 const maxRounds = 10_000
 
-/** Returns the age of each part, in milliseconds. */
-export const findAges = ({ parts, run }: EventWriter, { fanout }: Snapshot): ReadonlyArray<number> => {
-  // one wait for each set of deadlines that have run together, after the first part that has this set
-  const waits = [...Map.groupBy(parts, ({ runningDeadlines }) => runningDeadlines.join()).values()].map(([after]) => ({
+/** Returns the age of each tick, in milliseconds. */
+export const findAges = ({ eventsByTick, run }: EventWriter, { fanout }: Snapshot): ReadonlyArray<number> => {
+  // one wait for each set of deadlines that have run together, after the first tick that has this set
+  const waits = [...Map.groupBy(eventsByTick, ({ runningDeadlines }) => runningDeadlines.join()).values()].map(([after]) => ({
     after: after!,
     millis: 0
   }))
@@ -34,9 +34,9 @@ export const findAges = ({ parts, run }: EventWriter, { fanout }: Snapshot): Rea
   }
   const millisAfter = new Map(waits.map(({ after, millis }) => [after, millis]))
   let age = 0
-  return parts.map((part) => {
-    const ageOfPart = age
-    age += millisAfter.get(part) ?? 0
-    return ageOfPart
+  return eventsByTick.map((tick) => {
+    const ageOfTick = age
+    age += millisAfter.get(tick) ?? 0
+    return ageOfTick
   })
 }

@@ -20,9 +20,9 @@ import type { Json } from "effect/Schema"
 import { damaged, NotImportable, type SavedCall, type SavedEffect, type Snapshot, type Step } from "./format.ts"
 import { makeStubRun, namesOf, type Opened } from "./opening.ts"
 
-/** A part of the run, and the deadlines whose time runs until the next part. */
+/** The events of one tick, and the deadlines whose time runs until the next tick. */
 export interface TimedRunEvents {
-  readonly part: RunEvents
+  readonly runEvents: RunEvents
   readonly runningDeadlines: ReadonlyArray<number>
 }
 
@@ -50,7 +50,7 @@ const factOf = ({ adopted: _, answered, order, ...fact }: SavedEffect) => ({
 const actsAtStart = ({ contract }: SavedCall): boolean => contract.effect !== "none" && contract.commit !== "marked"
 
 export class EventWriter {
-  readonly parts: Array<TimedRunEvents> = []
+  readonly eventsByTick: Array<TimedRunEvents> = []
   readonly run: Run
   private readonly snapshot: Snapshot
   private readonly calls: ReadonlyMap<number, Call>
@@ -99,21 +99,21 @@ export class EventWriter {
     return this.run.calls.get(node)!
   }
 
-  private addPart(events: ReadonlyArray<object>, starts: ReadonlyArray<number>): void {
+  private addRunEvents(events: ReadonlyArray<object>, starts: ReadonlyArray<number>): void {
     const { agreements, opening, timersByNode } = this.run
     const runningDeadlines = [...timersByNode.values()].flatMap(({ left, node, type }) =>
       type === "deadline" && left === undefined ? [node] : []
     )
-    const part = { run: opening.place, events: events as ReadonlyArray<Json>, starts, ...agreements.takeFindings() }
-    this.parts.push({ part, runningDeadlines })
+    const runEvents = { run: opening.place, events: events as ReadonlyArray<Json>, starts, ...agreements.takeFindings() }
+    this.eventsByTick.push({ runEvents, runningDeadlines })
   }
 
   private storeInstant(events: ReadonlyArray<object>): void {
     const { run, snapshot } = this
     const now = { time: snapshot.takenAt, age: 0 }
     const decoded = events.map((event) => decodeEvent(event as Json, run.compiled) as Event)
-    const { requests, starts } = this.parts.length === 0 ? run.open(now) : run.apply(decoded, now)
-    this.addPart(
+    const { requests, starts } = this.eventsByTick.length === 0 ? run.open(now) : run.apply(decoded, now)
+    this.addRunEvents(
       events,
       starts.map(({ spec }) => spec.index)
     )
@@ -125,7 +125,7 @@ export class EventWriter {
 
   private storeNote(note: object): void {
     this.run.applyNote(decodeEvent(note as Json, this.run.compiled) as Note, this.run.now)
-    this.addPart([note], [])
+    this.addRunEvents([note], [])
   }
 
   private takeUncharged(): object | undefined {
@@ -247,7 +247,7 @@ export class EventWriter {
 
   private checkQuorums(): void {
     const { compiled, decisionState } = this.run
-    const agreeing = new Set(this.parts.flatMap(({ part }) => part.agreed?.map(([child]) => child) ?? []))
+    const agreeing = new Set(this.eventsByTick.flatMap(({ runEvents }) => runEvents.agreed?.map(([child]) => child) ?? []))
     for (const quorum of this.customQuorums) {
       const opinions = compiled.nodes[quorum]!.children.filter(
         (child) => Decision.decision(decisionState, child) === "succeeded" && !agreeing.has(child)

@@ -9,20 +9,20 @@ import { EventWriter } from "./events.ts"
 import { type AgentState, damaged, type Message, type Snapshot } from "./format.ts"
 import { namesOf, openingOf, type Placement } from "./opening.ts"
 
-interface AgedPart {
-  readonly part: RunEvents
+interface AgedRunEvents {
+  readonly runEvents: RunEvents
   readonly age: number
 }
 
 /** `after` lists the results that the job has received before it asks for this run. Without it, no replay waits for the run. */
-const partsOf = (snapshot: Snapshot, placement: Placement, after?: ReadonlyArray<string>): ReadonlyArray<AgedPart> => {
+const agedEventsOf = (snapshot: Snapshot, placement: Placement, after?: ReadonlyArray<string>): ReadonlyArray<AgedRunEvents> => {
   const opening = openingOf(snapshot, placement)
   const writer = new EventWriter(snapshot, opening).write()
   const ages = findAges(writer, snapshot)
   const budgetSince = snapshot.settings.budget && ages.at(-1)! - (snapshot.fanout.used["wallClock"] ?? 0)
   const opened = { ...opening, settings: { ...opening.settings, budgetSince } } as unknown as Json
-  return writer.parts.map(({ part }, i) => ({
-    part: i === 0 ? { ...part, opened, ...(after && { turn: { of: "", after } }) } : part,
+  return writer.eventsByTick.map(({ runEvents }, i) => ({
+    runEvents: i === 0 ? { ...runEvents, opened, ...(after && { turn: { of: "", after } }) } : runEvents,
     age: ages[i]!
   }))
 }
@@ -43,12 +43,12 @@ const finishedRead = (like: Snapshot, runId: string, plan: { call: string; param
   return { ...like, runId, settings: { concurrency, drain, undo }, questions: [], fanout }
 }
 
-const ticksOfParts = (snapshot: Snapshot, parts: ReadonlyArray<AgedPart>): ReadonlyArray<Tick> =>
-  [...Map.groupBy(parts, ({ age }) => age)].map(([age, sameAge], seq) => ({
+const toTicks = (snapshot: Snapshot, agedEvents: ReadonlyArray<AgedRunEvents>): ReadonlyArray<Tick> =>
+  [...Map.groupBy(agedEvents, ({ age }) => age)].map(([age, sameAge], seq) => ({
     seq,
     time: snapshot.takenAt,
     age,
-    parts: sameAge.map(({ part }) => part),
+    parts: sameAge.map(({ runEvents }) => runEvents),
     ...(seq === 0 && { salt: "", rules: namesOf(snapshot).rules, isUnowned: true })
   }))
 
@@ -57,7 +57,7 @@ const placesOf = ({ snapshot: id }: Snapshot): Places => new Places({ id } as ne
 
 export const ticksOfFanout = (snapshot: Snapshot): ReadonlyArray<Tick> => {
   const { place } = placesOf(snapshot).allocateRun(undefined)
-  return ticksOfParts(snapshot, partsOf(snapshot, { place }, []))
+  return toTicks(snapshot, agedEventsOf(snapshot, { place }, []))
 }
 
 /** The conversation before the response whose calls wait. */
@@ -126,17 +126,17 @@ export const ticksOfAgent = (state: AgentState): ReadonlyArray<Tick> => {
   // an agent stores no prompt that has only instructions
   const hasPromptStep = texts.length > 0
   const beforeFirstTurn = [...(hasPromptStep ? [promptPlace] : []), `${session}+0`]
-  const turnParts = [...responses, snapshot].flatMap((run, i) => {
+  const eventsOfTurns = [...responses, snapshot].flatMap((run, i) => {
     const epoch = i + 1
     const placement = {
       place: `${session}.${epoch}`,
       epoch,
       session: { id: `session_${session}`, epoch, request: epoch }
     }
-    return partsOf(run, placement, i === 0 ? beforeFirstTurn : [`${session}.${i}`])
+    return agedEventsOf(run, placement, i === 0 ? beforeFirstTurn : [`${session}.${i}`])
   })
-  return ticksOfParts(snapshot, [
-    ...(hasPromptStep ? partsOf(promptStep, { place: promptPlace }, []) : []),
-    ...turnParts
+  return toTicks(snapshot, [
+    ...(hasPromptStep ? agedEventsOf(promptStep, { place: promptPlace }, []) : []),
+    ...eventsOfTurns
   ])
 }

@@ -144,8 +144,8 @@ const eventIndexes = new WeakMap<StoredRun, ReadonlyMap<number, ReadonlyArray<re
 
 export const eventsOfCall = ({ call, storedRun }: StoredCall): ReadonlyArray<readonly [NodeEvent, TimedRunEvents]> => {
   if (!eventIndexes.has(storedRun)) {
-    const nodeEvents = storedRun.parts.flatMap((part) =>
-      eventsOf(part).flatMap((event) => ("node" in event ? [[event, part] as const] : []))
+    const nodeEvents = storedRun.eventsByTick.flatMap((runEvents) =>
+      eventsOf(runEvents).flatMap((event) => ("node" in event ? [[event, runEvents] as const] : []))
     )
     eventIndexes.set(
       storedRun,
@@ -161,7 +161,7 @@ const findEndTick = (storedCall: StoredCall): TimedRunEvents =>
     .flatMap((chainCall) =>
       chainCall === storedCall && !hasEnded(chainCall.call) ? [] : eventsOfCall(chainCall).toReversed()
     )
-    .find(([{ type }]) => type === "ended" || type === "leftBehind")?.[1] ?? storedCall.storedRun.parts.at(-1)!
+    .find(([{ type }]) => type === "ended" || type === "leftBehind")?.[1] ?? storedCall.storedRun.eventsByTick.at(-1)!
 
 /** Dates an unsettled write: by the steps of its undo if it has any, and otherwise by the end of its call. */
 const dateUnsettledWrite = (
@@ -170,20 +170,20 @@ const dateUnsettledWrite = (
   kind: InboxEntryKind
 ): Pick<UnsettledWrite, "at" | "since"> => {
   const undoSteps = listCallChain(storedCall).flatMap((chainCall) =>
-    eventsOfCall(chainCall).flatMap(([event, part]) => {
+    eventsOfCall(chainCall).flatMap(([event, runEvents]) => {
       const isUndoStep =
         event.type === "compensating" || (event.type === "effect" && event.state === "compensationFailed")
-      return isUndoStep && event.order === effect.order ? [{ part, run: chainCall.storedRun.run }] : []
+      return isUndoStep && event.order === effect.order ? [{ runEvents, run: chainCall.storedRun.run }] : []
     })
   )
   if (kind !== "undo" || undoSteps.length === 0)
     return { since: findEndTick(storedCall), at: findEndTick(storedCall).time }
-  undoSteps.sort((a, b) => a.part.seq - b.part.seq)
-  const { part, run } = undoSteps.at(-1)!
+  undoSteps.sort((a, b) => a.runEvents.seq - b.runEvents.seq)
+  const { runEvents, run } = undoSteps.at(-1)!
   const undoLimitMillis = Math.max(run.opening.undo, isDiscardVerdict(run.scopeVerdict) ? run.scopeVerdict.undo : 0)
   return {
-    since: undoSteps[0]!.part,
-    at: part.time + (effect.state === "compensationFailed" ? 0 : Math.ceil(undoLimitMillis) + 1_000)
+    since: undoSteps[0]!.runEvents,
+    at: runEvents.time + (effect.state === "compensationFailed" ? 0 : Math.ceil(undoLimitMillis) + 1_000)
   }
 }
 
@@ -219,9 +219,11 @@ const findUnsettledWritesInTree = (runs: ReadonlyArray<StoredRun>): ReadonlyArra
 }
 
 export const findUnsettledWrites = (history: History): ReadonlyArray<UnsettledWrite> => {
-  const runsByOutermost = Map.groupBy(history.parts, ([, parts]) => outermostPlaceIn(parts[0]!.opened!))
+  const runsByOutermost = Map.groupBy(history.eventsByPlace, ([, eventsByTick]) =>
+    outermostPlaceIn(eventsByTick[0]!.opened!)
+  )
   return [...runsByOutermost.values()].flatMap((runs) =>
-    runs.some(([, parts]) => parts.some((part) => eventsOf(part).some(mayLeaveUnsettledWrite)))
+    runs.some(([, eventsByTick]) => eventsByTick.some((runEvents) => eventsOf(runEvents).some(mayLeaveUnsettledWrite)))
       ? findUnsettledWritesInTree(runs.map(([place]) => history.at(place)))
       : []
   )

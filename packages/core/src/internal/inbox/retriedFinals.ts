@@ -106,10 +106,8 @@ const isInJobOf = ({ history, session }: Checkout, claim: Claim): boolean =>
 const readHistoryOfRetry = (log: Log, retry: Claim): Effect.Effect<History, LogError> =>
   readWhereStored(log, [retry], ([claim]) => readHistory(log, claim!.session))
 
-const wasSessionDeleted = (history: History, claim: Claim): boolean => {
-  const eventsByPlaceOfRun = history.parts
-  return history.salt !== claim.salt || !eventsByPlaceOfRun.has(claim.place)
-}
+const wasSessionDeleted = (history: History, claim: Claim): boolean =>
+  history.salt !== claim.salt || !history.eventsByPlace.has(claim.place)
 
 /** Whether the request behind a retry has made a booking of its own. `history` is that of the retry's session. */
 const hasBookedAgain = ({ booking, paymentRun }: Checkout, history: History, retry: Claim): boolean => {
@@ -132,7 +130,7 @@ const hasBookedAgain = ({ booking, paymentRun }: Checkout, history: History, ret
 }
 
 const startTimeOfRun = ({ storedRun }: StoredCall): number => {
-  const eventsByTick = storedRun.parts
+  const eventsByTick = storedRun.eventsByTick
   return eventsByTick[0]!.time
 }
 

@@ -29,14 +29,14 @@ export class HeldSleepEnds {
   }
 
   /** Holds a tick that only ends interrupted stored sleeps, or only stores the order of those ends. Stores any other, after the held ones. */
-  offer(parts: ReadonlyArray<RunEvents>, storesOrder: boolean, write: () => void): void {
+  offer(eventsByRun: ReadonlyArray<RunEvents>, storesOrder: boolean, write: () => void): void {
     const { hold } = this
     if (hold === undefined) return write()
-    for (const part of parts)
-      if (isStoredSleep({ place: part.run }) && eventsOf(part).some(({ type }) => type === "abandoned"))
-        hold.places.add(part.run)
+    for (const runEvents of eventsByRun)
+      if (isStoredSleep({ place: runEvents.run }) && eventsOf(runEvents).some(({ type }) => type === "abandoned"))
+        hold.places.add(runEvents.run)
     const isEndOfSleep =
-      parts.length === 0 ? storesOrder && hold.places.size > 0 : parts.every(({ run }) => hold.places.has(run))
+      eventsByRun.length === 0 ? storesOrder && hold.places.size > 0 : eventsByRun.every(({ run }) => hold.places.has(run))
     if (isEndOfSleep) return void hold.writes.push(write)
     this.release()
     write()

@@ -28,7 +28,7 @@ export const listRetries = (ticks: ReadonlyArray<Json>): ReadonlyArray<StoredRet
         }
   )
 
-/** Whether this part of a kept tick stays too. */
+/** Whether these events of a kept tick stay too. */
 export const isKept = ({ run }: RunEvents, { without = [] }: KeptTick): boolean => !without.includes(run)
 
 /** Empties the ticks that a retry has set aside. Every log applies this to what it has read, and the stored rows never change. */
@@ -39,10 +39,10 @@ export const blankOutRetriedTicks = (stored: ReadonlyArray<Json>): ReadonlyArray
   if (retries.length === 0) return stored
   return ticks.map((tick) => {
     const retry = retries.findLast(({ retry, seq }) => retry!.from <= tick.seq && tick.seq < seq)
-    // the first tick has the session's salt and rules, and is set aside only if it has no parts
+    // the first tick has the session's salt and rules, and is set aside only if it has no events of runs
     if (retry === undefined || tick.seq === 0) return tick
     const keptTick = retry.retry!.keeps?.find(({ seq }) => seq === tick.seq)
-    if (keptTick !== undefined) return { ...tick, parts: tick.parts.filter((part) => isKept(part, keptTick)) }
+    if (keptTick !== undefined) return { ...tick, parts: tick.parts.filter((runEvents) => isKept(runEvents, keptTick)) }
     const { keeper, seq, time, user } = tick
     const { age, waited } = retry
     return { seq, time, age, parts: [], ...omitUndefined({ keeper, user, waited }) }

@@ -18,8 +18,8 @@ export const adaptPlan = (
     ? changedPlans.findMovedText(compiled.calls().map(({ plannedJson }) => plannedJson))
     : undefined
   if (why !== undefined) return { _tag: "Refused", why }
-  const parts = job.history.recordsOf(place)
-  const adapted = parts && changedPlans.adapt(plan, compiled, job.history.openingOf(place)!.plan, parts)
+  const eventsByTick = job.history.recordsOf(place)
+  const adapted = eventsByTick && changedPlans.adapt(plan, compiled, job.history.openingOf(place)!.plan, eventsByTick)
   // a handle would give the plan's value without the skipped keys
   return hasHandle && adapted?._tag === "Replaced" && adapted.skippedKeys.length > 0 ? { _tag: "Differs" } : adapted
 }

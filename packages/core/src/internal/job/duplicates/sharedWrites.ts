@@ -57,11 +57,11 @@ export class SharedWrites {
     for (const { parts } of ticks) this.add(parts)
   }
 
-  add(parts: ReadonlyArray<RunEvents>): void {
-    for (const part of parts)
-      for (const event of eventsOf(part)) {
+  add(eventsByRun: ReadonlyArray<RunEvents>): void {
+    for (const runEvents of eventsByRun)
+      for (const event of eventsOf(runEvents)) {
         const once = event.type === "repeat" ? event.repeat.once : undefined
-        if (once?.lender !== undefined) this.all.push({ ...once.lender, mailbox: once.mailbox, place: part.run })
+        if (once?.lender !== undefined) this.all.push({ ...once.lender, mailbox: once.mailbox, place: runEvents.run })
       }
   }
 

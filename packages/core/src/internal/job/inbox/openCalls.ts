@@ -4,10 +4,10 @@ import type { OpenCall } from "../../log/inbox/records.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
 import { hasOnlyContinuedCalls, progressIn } from "../progress.ts"
 
-/** Whether the call has ended in this part, or its handler has got further. */
-export const getsPast = (part: RunEvents, { node, place }: OpenCall): boolean =>
-  part.run === place &&
-  eventsOf(part).some((event) => {
+/** Whether the call has ended in these events, or its handler has got further. */
+export const getsPast = (runEvents: RunEvents, { node, place }: OpenCall): boolean =>
+  runEvents.run === place &&
+  eventsOf(runEvents).some((event) => {
     if (!("node" in event) || event.node !== node) return false
     if (event.type === "ended" || event.type === "leftBehind") return event.result !== "retry"
     return event.type === "question" || (event.type === "effect" && event.state === "committed" && "value" in event)

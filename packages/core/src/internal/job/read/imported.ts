@@ -22,6 +22,6 @@ export const maskImportedResults = (stored: ReadonlyArray<Json>): ReadonlyArray<
   return ticks.map((tick, i) =>
     firstOwnTick !== -1 && i >= firstOwnTick
       ? tick
-      : { ...tick, parts: tick.parts.map((part) => ({ ...part, events: part.events.map(maskEvent) })) }
+      : { ...tick, parts: tick.parts.map((runEvents) => ({ ...runEvents, events: runEvents.events.map(maskEvent) })) }
   )
 }

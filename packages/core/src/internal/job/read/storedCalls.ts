@@ -14,7 +14,7 @@ export type TimedRunEvents = RunEvents & Instant & { readonly seq: number }
 export interface StoredRun {
   readonly run: Run
   readonly opened: DecodedOpening
-  readonly parts: ReadonlyArray<TimedRunEvents>
+  readonly eventsByTick: ReadonlyArray<TimedRunEvents>
   /** The call whose handler began the run. `tries` numbers the attempt that did so, without repetitions after a crash. */
   readonly caller: (StoredCall & { readonly tries: number }) | undefined
   /** Returns the node of a call by its path. */
@@ -36,7 +36,7 @@ export const storedCallAt = (storedRun: StoredRun, node: number): StoredCall => 
 /** The stored runs of a session. Each is replayed on first use, with stub tools and with its secrets unmasked. */
 export class History {
   /** By place: the stored events of that run, tick by tick. */
-  readonly parts = new Map<string, Array<TimedRunEvents>>()
+  readonly eventsByPlace = new Map<string, Array<TimedRunEvents>>()
   /** The owner of the chat. */
   readonly user: string | undefined
   /** Distinguishes the session from another one with the same id, such as one that was deleted. */
@@ -47,9 +47,9 @@ export class History {
     this.user = userIn(ticks)
     this.salt = ticks[0]?.salt
     ticks.forEach(({ age, parts, time }, seq) => {
-      for (const part of parts) {
-        if (!this.parts.has(part.run)) this.parts.set(part.run, [])
-        this.parts.get(part.run)!.push({ ...part, age, time, seq })
+      for (const runEvents of parts) {
+        if (!this.eventsByPlace.has(runEvents.run)) this.eventsByPlace.set(runEvents.run, [])
+        this.eventsByPlace.get(runEvents.run)!.push({ ...runEvents, age, time, seq })
       }
     })
   }
@@ -58,17 +58,17 @@ export class History {
   at(place: string): StoredRun {
     const cached = this.runs.get(place)
     if (cached !== undefined) return cached
-    const parts = this.parts.get(place)!
-    const opened = decodeOpening(parts[0]!.opened!)
+    const eventsByTick = this.eventsByPlace.get(place)!
+    const opened = decodeOpening(eventsByTick[0]!.opened!)
     const run = rebuildRunBeforeEvents(opened, opened.plan)
-    for (const part of parts) replayRunEvents(run, part)
+    for (const runEvents of eventsByTick) replayRunEvents(run, runEvents)
     const callerRef = parseCallerOf(opened.opening)
     const parent = callerRef && this.at(callerRef.place)
     const caller = parent && { ...storedCallAt(parent, parent.nodeOf(callerRef.call)), tries: callerRef.tries }
     let nodes: ReadonlyMap<string, number> | undefined
     const nodeOf = (call: string) =>
       (nodes ??= new Map(run.compiled.calls().map(({ id, index }) => [id, index]))).get(call)!
-    const stored = { run, opened, parts, caller, nodeOf }
+    const stored = { run, opened, eventsByTick, caller, nodeOf }
     this.runs.set(place, stored)
     return stored
   }

@@ -8,18 +8,18 @@ import { endsSleep } from "../retry/failures.ts"
 export const findFirstSleepEnd = (ticks: ReadonlyArray<Tick>): number => {
   const endsByPlace = new Map<string, number>()
   for (const { parts, time } of ticks)
-    for (const part of parts) {
-      const { opened, run: place } = part
+    for (const runEvents of parts) {
+      const { opened, run: place } = runEvents
       if (!isStoredSleep({ place })) continue
       if (opened !== undefined) endsByPlace.set(place, time + (decodeOpening(opened).opening.pause ?? Infinity))
-      if (endsSleep(part) || eventsOf(part).some(({ type }) => type === "abandoned")) endsByPlace.delete(place)
+      if (endsSleep(runEvents) || eventsOf(runEvents).some(({ type }) => type === "abandoned")) endsByPlace.delete(place)
     }
   return [...endsByPlace.values()].reduce((first, end) => Math.min(first, end), Infinity)
 }
 
 /** Whether a sleep has ended in these ticks, and whether the job has begun anything after the last such end. */
 export const readLastSleepEnd = (ticks: ReadonlyArray<Tick>): { hasEnded: boolean; hasWorkAfterIt: boolean } => {
-  const parts = ticks.flatMap((tick) => tick.parts)
-  const index = parts.findLastIndex(endsSleep)
-  return { hasEnded: index !== -1, hasWorkAfterIt: parts.slice(index + 1).some(({ opened }) => opened !== undefined) }
+  const allRunEvents = ticks.flatMap((tick) => tick.parts)
+  const index = allRunEvents.findLastIndex(endsSleep)
+  return { hasEnded: index !== -1, hasWorkAfterIt: allRunEvents.slice(index + 1).some(({ opened }) => opened !== undefined) }
 }

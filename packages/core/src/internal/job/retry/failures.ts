@@ -49,7 +49,7 @@ export class Failures {
   constructor(ticks: ReadonlyArray<Tick>) {
     this.ticks = ticks
     this.history = new History(ticks)
-    const places = [...this.history.parts.keys()].filter((place) => !isStoredSleep({ place }))
+    const places = [...this.history.eventsByPlace.keys()].filter((place) => !isStoredSleep({ place }))
     const runs = places.map((place) => this.history.at(place))
     this.runsByCaller = Map.groupBy(runs, ({ caller }) => caller?.call)
     this.firstSeq = 1 + ticks.findLastIndex(({ retry }) => retry !== undefined)
@@ -67,10 +67,10 @@ export class Failures {
   /** The failures since the last retry, in the order of the log. */
   list(): ReadonlyArray<Failure> {
     return this.ticks.slice(this.firstSeq).flatMap(({ parts, seq }) =>
-      parts.flatMap((part) => {
-        const place = part.run
+      parts.flatMap((runEvents) => {
+        const place = runEvents.run
         if (isStoredSleep({ place })) return []
-        return eventsOf(part).flatMap((event): Failure | [] => this.findFailure(event, place, seq) ?? [])
+        return eventsOf(runEvents).flatMap((event): Failure | [] => this.findFailure(event, place, seq) ?? [])
       })
     )
   }
@@ -91,8 +91,8 @@ export class Failures {
   /** The tick in which the job began to interrupt its own runs, if it has begun no other run since. */
   findLastInterruption(): number | undefined {
     const ownPlaces = new Set(this.runsOf().map(({ run }) => run.opening.place))
-    const opensOwnRun = (part: RunEvents): boolean => Boolean(part.opened) && ownPlaces.has(part.run)
-    const interruptsOwnRun = (part: RunEvents): boolean => ownPlaces.has(part.run) && isInterruptionByJob(part)
+    const opensOwnRun = (runEvents: RunEvents): boolean => Boolean(runEvents.opened) && ownPlaces.has(runEvents.run)
+    const interruptsOwnRun = (runEvents: RunEvents): boolean => ownPlaces.has(runEvents.run) && isInterruptionByJob(runEvents)
     const lastOpenedAt = this.ticks.findLastIndex(({ parts }) => parts.some(opensOwnRun))
     // begin at 1 or later, because the first tick of a log is never set aside
     const candidates = this.ticks.slice(Math.max(1, this.firstSeq, lastOpenedAt))
@@ -125,10 +125,10 @@ export class Failures {
   /** A read continues at its first failed attempt, so that it gets all its retries again. A write continues at its last. */
   private listRetryPointsOfCall({ call, storedRun }: StoredCall): ReadonlyArray<number> {
     const { index } = call.spec
-    const failedAt = storedRun.parts
-      .filter((part) => part.seq >= this.firstSeq && showsFailedAttempt(part, index))
+    const failedAt = storedRun.eventsByTick
+      .filter((runEvents) => runEvents.seq >= this.firstSeq && showsFailedAttempt(runEvents, index))
       .map(({ seq }) => seq)
-    const lastStartedAt = storedRun.parts.findLast(({ starts }) => starts.includes(index))?.seq ?? -Infinity
+    const lastStartedAt = storedRun.eventsByTick.findLast(({ starts }) => starts.includes(index))?.seq ?? -Infinity
     const lastAttemptFailedAt = failedAt.find((seq) => seq > lastStartedAt) ?? lastSeqOf(storedRun)
     if (mayWrite(call)) return [lastAttemptFailedAt]
     const firstAttemptFailedAt = failedAt[0] ?? lastAttemptFailedAt
@@ -172,12 +172,12 @@ export class Failures {
   private holdsMoreThanReads({ input, parts, retry }: Tick): boolean {
     // an input is data that the job has received, such as a message
     if (input !== undefined || retry !== undefined) return true
-    return parts.some((part) => {
-      const { caller, run } = this.history.at(part.run)
-      const nodes = [...part.starts, ...eventsOf(part).flatMap((event) => ("node" in event ? event.node : []))]
+    return parts.some((runEvents) => {
+      const { caller, run } = this.history.at(runEvents.run)
+      const nodes = [...runEvents.starts, ...eventsOf(runEvents).flatMap((event) => ("node" in event ? event.node : []))]
       const concernsWrite = nodes.flatMap((node) => run.calls.get(node) ?? []).some(mayWrite)
-      const opensRunOfJob = part.opened !== undefined && caller === undefined
-      return concernsWrite || eventsOf(part).some(isAboutQuestion) || opensRunOfJob
+      const opensRunOfJob = runEvents.opened !== undefined && caller === undefined
+      return concernsWrite || eventsOf(runEvents).some(isAboutQuestion) || opensRunOfJob
     })
   }
 
@@ -186,7 +186,7 @@ export class Failures {
     const beganAt = firstSeqOf(run)
     if (beganAt <= lastSeqOf(earlier)) return false
     // The log does not say which results had been delivered when a finalizer began a run. (The stored key is `turn`.)
-    const isOrderUnknown = run.parts[0]?.turn === undefined
+    const isOrderUnknown = run.eventsByTick[0]?.turn === undefined
     const deliveredAt = this.deliveredAt.get(earlier.run.opening.place) ?? Infinity
     return isOrderUnknown || deliveredAt <= beganAt
   }
@@ -203,16 +203,16 @@ export const isFailedCommit = (event: Event | Note): boolean => event.type === "
 export const isAboutQuestion = ({ type }: Event | Note): boolean =>
   type === "question" || type === "reply" || type === "withdrawn"
 
-export const endsSleep = (part: RunEvents): boolean =>
-  isStoredSleep({ place: part.run }) &&
-  eventsOf(part).some((event) => event.type === "ended" && event.result === "success")
+export const endsSleep = (runEvents: RunEvents): boolean =>
+  isStoredSleep({ place: runEvents.run }) &&
+  eventsOf(runEvents).some((event) => event.type === "ended" && event.result === "success")
 
 /** The records in this tick of which results had been delivered by then. The log stores them under the key `turn`. */
 export const positionsIn = (tick: Tick): ReadonlyArray<ReplayPosition> =>
   [tick, ...tick.parts].flatMap(({ turn }) => turn ?? [])
 
-const showsFailedAttempt = (part: RunEvents, node: number): boolean => {
-  const events = eventsOf(part).filter((event) => "node" in event && event.node === node)
+const showsFailedAttempt = (runEvents: RunEvents, node: number): boolean => {
+  const events = eventsOf(runEvents).filter((event) => "node" in event && event.node === node)
   // the end of an orphan that runs again is no failure
   const isRestart = events.some((event) => isEnd(event) && event.isOrphan === true && event.result === "retry")
   return !isRestart && events.some((event) => isEnd(event) || event.type === "timeout" || isFailedCommit(event))
@@ -243,14 +243,14 @@ const hasSucceeded = ({ run }: StoredRun): boolean => Decision.decision(run.deci
  * Whether a call of the run has answered, or has failed for good. The job may then have failed because of that result,
  * and not because of an earlier failure.
  */
-const hasOwnResult = ({ parts, run }: StoredRun): boolean =>
-  parts.flatMap(eventsOf).some((event) => {
+const hasOwnResult = ({ eventsByTick, run }: StoredRun): boolean =>
+  eventsByTick.flatMap(eventsOf).some((event) => {
     if (event.type !== "ended") return false
     const isTemporary = event.result === "retry" || event.mayPass !== undefined
     if (isTemporary) return false
     return event.result === "success" || run.calls.get(event.node)?.stop === undefined
   })
 
-const firstSeqOf = ({ parts }: StoredRun): number => parts[0]?.seq ?? 0
+const firstSeqOf = ({ eventsByTick }: StoredRun): number => eventsByTick[0]?.seq ?? 0
 
-const lastSeqOf = ({ parts }: StoredRun): number => parts.at(-1)?.seq ?? 0
+const lastSeqOf = ({ eventsByTick }: StoredRun): number => eventsByTick.at(-1)?.seq ?? 0

@@ -41,7 +41,7 @@ interface Cut {
 }
 
 export interface SetAside extends Cut {
-  /** The parts for the tick of the retry. */
+  /** The `parts` of the tick that stores the retry. */
   readonly parts: ReadonlyArray<RunEvents>
   /** The weakest grounds of any write in those ticks. */
   readonly grounds: Grounds
@@ -76,15 +76,15 @@ export const planSetAside = (context: RetryContext, from: number): Result.Result
     return keeps.length === 0 ? Result.fail(why) : planCut(context, { from, keeps })
   })
 
-/** Whether this part of the tick `seq` is set aside. */
-const isSetAside = ({ from, keeps }: Cut, seq: number, part: RunEvents): boolean =>
-  seq >= from && !keeps.some((kept) => kept.seq === seq && isKept(part, kept))
+/** Whether these events of the tick `seq` are set aside. */
+const isSetAside = ({ from, keeps }: Cut, seq: number, runEvents: RunEvents): boolean =>
+  seq >= from && !keeps.some((kept) => kept.seq === seq && isKept(runEvents, kept))
 
 /** The log up to the last tick that stays. */
 const listRemainingTicks = (ticks: ReadonlyArray<Tick>, cut: Cut): ReadonlyArray<Tick> =>
   ticks
     .slice(0, (cut.keeps.at(-1)?.seq ?? cut.from - 1) + 1)
-    .map((tick) => ({ ...tick, parts: tick.parts.filter((part) => !isSetAside(cut, tick.seq, part)) }))
+    .map((tick) => ({ ...tick, parts: tick.parts.filter((runEvents) => !isSetAside(cut, tick.seq, runEvents)) }))
 
 const planCut = (context: RetryContext, cut: Cut): Result.Result<SetAside, string> =>
   Result.gen(function* () {
@@ -116,15 +116,15 @@ const findFailedCommit = ({ firstSeq }: Failures, { call, storedRun }: LateCall)
   if (call.end?._tag === "success") return undefined
   const isOfLastAttempt = (event: Event | Note): boolean =>
     event.type === "effect" && event.node === call.spec.index && event.attempt === call.attempts
-  const hasFailedCommit = (part: RunEvents) =>
-    eventsOf(part).some((event) => isOfLastAttempt(event) && isFailedCommit(event))
-  return storedRun.parts.find((part) => part.seq >= firstSeq && hasFailedCommit(part))?.seq
+  const hasFailedCommit = (runEvents: RunEvents) =>
+    eventsOf(runEvents).some((event) => isOfLastAttempt(event) && isFailedCommit(event))
+  return storedRun.eventsByTick.find((runEvents) => runEvents.seq >= firstSeq && hasFailedCommit(runEvents))?.seq
 }
 
 const listLateCalls = ({ history, ticks }: Failures, cut: Cut): Result.Result<ReadonlyArray<LateCall>, string> => {
   const lateTicks = ticks
     .slice(cut.from)
-    .map((tick) => ({ ...tick, parts: tick.parts.filter((part) => isSetAside(cut, tick.seq, part)) }))
+    .map((tick) => ({ ...tick, parts: tick.parts.filter((runEvents) => isSetAside(cut, tick.seq, runEvents)) }))
   const lateCalls = new Map<CallFacts, LateCall>()
   const hasSleepEnded = lateTicks.some(({ parts }) => parts.some(endsSleep))
   for (const { end, input, nested, parts } of lateTicks) {
@@ -132,16 +132,16 @@ const listLateCalls = ({ history, ticks }: Failures, cut: Cut): Result.Result<Re
     if (input?.kind === "messages") return Result.fail("it has read a message since its failure")
     if (nested?.lastBegunAt !== undefined && nested.lastBegunAt > cut.from)
       return Result.fail("it has begun another job since its failure")
-    for (const part of parts.filter(({ run }) => !isStoredSleep({ place: run }))) {
-      const storedRun = history.at(part.run)
+    for (const runEvents of parts.filter(({ run }) => !isStoredSleep({ place: run }))) {
+      const storedRun = history.at(runEvents.run)
       const lateCallAt = (node: number): LateCall => {
         const stored = storedCallAt(storedRun, node)
         const late = lateCalls.get(stored.call) ?? { ...stored, events: [], hasStarted: false }
         lateCalls.set(stored.call, late)
         return late
       }
-      for (const node of part.starts) lateCallAt(node).hasStarted = true
-      for (const event of eventsOf(part)) {
+      for (const node of runEvents.starts) lateCallAt(node).hasStarted = true
+      for (const event of eventsOf(runEvents)) {
         // A failure withdraws the questions beside it, and the retry opens them again. After a sleep, the cause may be a timeout.
         const isUndoneByRetry = event.type !== "reply" && !hasSleepEnded
         if (isAboutQuestion(event) && !isUndoneByRetry)
@@ -162,7 +162,7 @@ const listLateCalls = ({ history, ticks }: Failures, cut: Cut): Result.Result<Re
 /** Returns the call as it was before the ticks that are set aside, if its last attempt was running then. */
 const findRunningCall = (earlier: History, { call, hasStarted, storedRun }: LateCall): CallFacts | undefined => {
   const { place } = storedRun.run.opening
-  const callAtCut = earlier.parts.has(place) ? earlier.at(place).run.calls.get(call.spec.index) : undefined
+  const callAtCut = earlier.eventsByPlace.has(place) ? earlier.at(place).run.calls.get(call.spec.index) : undefined
   return callAtCut?.isRunning === true && !hasStarted ? callAtCut : undefined
 }
 
@@ -208,7 +208,7 @@ const judgeWrite = (
   if (runningAtCut === undefined) return changed
   const hasLateChildRun = context.failures
     .runsOf(call)
-    .some(({ parts }) => parts.some((part) => isSetAside(cut, part.seq, part)))
+    .some(({ eventsByTick }) => eventsByTick.some((runEvents) => isSetAside(cut, runEvents.seq, runEvents)))
   return hasLateChildRun ? changed : Result.succeed(keepSuccess(late, runningAtCut))
 }
 
@@ -281,19 +281,19 @@ const judgeFailedWrite = (
 }
 
 /**
- * Returns one part for each event. Returns `undefined` if one of those events would start another call, because only a
+ * Returns one `RunEvents` for each event. Returns `undefined` if one of those events would start another call, because only a
  * running job can check that call first.
  */
 const encodeKept = (remaining: ReadonlyArray<Tick>, kept: ReadonlyArray<Kept>): Array<RunEvents> | undefined => {
   const earlier = new History(remaining)
   const { age, time } = remaining.at(-1) ?? { age: 0, time: 0 }
-  const parts = kept.flatMap(({ events, late }) =>
+  const eventsByRun = kept.flatMap(({ events, late }) =>
     events.map(
       (event) => ({ run: late.storedRun.run.opening.place, events: [event], starts: [] }) as unknown as RunEvents
     )
   )
-  const startsCall = parts.some(
-    (part) => replayRunEvents(earlier.at(part.run).run, { ...part, age, time }).starts.length > 0
+  const startsCall = eventsByRun.some(
+    (runEvents) => replayRunEvents(earlier.at(runEvents.run).run, { ...runEvents, age, time }).starts.length > 0
   )
-  return startsCall ? undefined : parts
+  return startsCall ? undefined : eventsByRun
 }

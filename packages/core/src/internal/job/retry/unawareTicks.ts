@@ -20,14 +20,14 @@ const showsFailure = (event: Event | Note): boolean =>
   (isEnd(event) && event.result !== "success") || event.type === "timeout" || isFailedCommit(event)
 
 /** A stored sleep fails whenever its timeout is no longer needed. */
-const hasFailure = (part: RunEvents): boolean =>
-  !isStoredSleep({ place: part.run }) && eventsOf(part).some(showsFailure)
+const hasFailure = (runEvents: RunEvents): boolean =>
+  !isStoredSleep({ place: runEvents.run }) && eventsOf(runEvents).some(showsFailure)
 
 /** Whether the job as a whole has done something, or has met what a retry handles in another way. */
 const concernsWholeJob = (tick: Tick): boolean =>
   (tick.input ?? tick.end ?? tick.failedForNow ?? tick.rest ?? tick.isResumed) !== undefined ||
   positionsIn(tick).some(({ after }) => after.some(isSessionWaitEndKey)) ||
-  tick.parts.some((part) => eventsOf(part).some(({ type }) => type === "deadline"))
+  tick.parts.some((runEvents) => eventsOf(runEvents).some(({ type }) => type === "deadline"))
 
 /** `from` is the tick of the failure. */
 export const listUnawareTicks = ({ history, deliveredAt, ticks }: Failures, from: number): ReadonlyArray<KeptTick> => {
@@ -35,8 +35,8 @@ export const listUnawareTicks = ({ history, deliveredAt, ticks }: Failures, from
   if (ticks[from]?.parts.some(hasFailure) !== true) return unaware
   const affectedRuns = new Set<string>()
   const isInsideAffected = (place: string): boolean => [...affectedRuns].some((run) => isAtOrInside(place, run))
-  const isAffected = (part: RunEvents): boolean =>
-    hasFailure(part) || isInsideAffected(part.run) || [...affectedRuns].some((run) => isAtOrInside(run, part.run))
+  const isAffected = (runEvents: RunEvents): boolean =>
+    hasFailure(runEvents) || isInsideAffected(runEvents.run) || [...affectedRuns].some((run) => isAtOrInside(run, runEvents.run))
   for (const tick of ticks.slice(from)) {
     const { parts, seq } = tick
     const isLate = ({ run }: RunEvents): boolean =>
@@ -45,7 +45,7 @@ export const listUnawareTicks = ({ history, deliveredAt, ticks }: Failures, from
     const positions = positionsIn(tick)
     const received = positions.flatMap(({ after }) => after.map(placeOfKey)).filter((run) => affectedRuns.has(run))
     // an opening holds a part of its owner's order, so the rest of that order cannot stay without it
-    const opened = parts.flatMap((part) => (part.opened !== undefined && isAffected(part) ? part.run : []))
+    const opened = parts.flatMap((runEvents) => (runEvents.opened !== undefined && isAffected(runEvents) ? runEvents.run : []))
     for (const run of [...received, ...opened]) {
       const { caller } = history.at(run)
       if (caller === undefined) return unaware

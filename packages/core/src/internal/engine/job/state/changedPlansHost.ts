@@ -15,7 +15,7 @@ export type AdaptedPlan =
 export interface ChangedPlansHost {
   readonly keepsStoredWords: boolean
   /** Compares the plan of a stored run with the one in its log. */
-  adapt(plan: Node, compiled: CompiledPlan, storedPlan: Json, parts: ReadonlyArray<PastRunEvents>): AdaptedPlan
+  adapt(plan: Node, compiled: CompiledPlan, storedPlan: Json, eventsByTick: ReadonlyArray<PastRunEvents>): AdaptedPlan
   /** Returns whether the job continues with the stored value, because the current one only rewords it. */
   acceptTexts(stored: unknown, current: unknown): boolean
   /** Says why the job must diverge, if this value has a text that an earlier place has lost in a rewording. */

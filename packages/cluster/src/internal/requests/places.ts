@@ -38,7 +38,8 @@ export class Places {
   readonly needsRead: Latch.Latch = Latch.makeUnsafe()
   /** The oldest first. */
   private readonly reserved = new Map<string, Reservation>()
-  private readonly running = new Map<string, { readonly session: string; loans: number }>()
+  /** `lendingWaits` counts the waits during which that job lends its place. */
+  private readonly running = new Map<string, { readonly session: string; lendingWaits: number }>()
   private lentCount = 0
 
   constructor(limit: number) {
@@ -95,7 +96,7 @@ export class Places {
     run: (reservation: Reservation | undefined) => Effect.Effect<A, E, R>
   ): Effect.Effect<A, E, R> {
     const key = keyOf(address)
-    const place = { session: address.entityId, loans: 0 }
+    const place = { session: address.entityId, lendingWaits: 0 }
     const take = Effect.sync(() => {
       const reservation = this.reserved.get(key)
       this.reserved.delete(key)
@@ -115,17 +116,17 @@ export class Places {
       const address = Context.getOrUndefined(context, Entity.CurrentAddress)
       const place = address && this.running.get(keyOf(address))
       if (address === undefined || place === undefined) return wait
-      const addLoans = (count: 1 | -1) =>
+      const countWait = (count: 1 | -1) =>
         Effect.sync(() => {
           if (this.running.get(keyOf(address)) !== place) return
-          this.lentCount += Math.sign(place.loans + count) - Math.sign(place.loans)
-          place.loans += count
+          this.lentCount += Math.sign(place.lendingWaits + count) - Math.sign(place.lendingWaits)
+          place.lendingWaits += count
           this.offerToBacklog()
         })
       return Effect.acquireUseRelease(
-        addLoans(1),
+        countWait(1),
         () => wait,
-        () => addLoans(-1)
+        () => countWait(-1)
       )
     })
   }
@@ -135,7 +136,7 @@ export class Places {
   }
 
   private vacate(key: string): void {
-    this.lentCount -= Math.sign(this.running.get(key)?.loans ?? 0)
+    this.lentCount -= Math.sign(this.running.get(key)?.lendingWaits ?? 0)
     if (this.running.delete(key)) this.offerToBacklog()
   }
 }

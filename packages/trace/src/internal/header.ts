@@ -45,8 +45,8 @@ export const stopsOf = (fanout: Fanout): ReadonlyArray<{ readonly from: number; 
 export const headerOf = (fanout: Fanout): Header => {
   const { endedAt, reason, root, run, startedAt, status, stoppedAt } = fanout
   const lanes = lanesOf(fanout)
-  const looseEnd = status === "succeeded" ? looseEndOf(lanes) : undefined
-  const [glyph, words] = looseEnd ?? statuses[status]
+  const unsettledStatus = status === "succeeded" ? findUnsettledStatus(lanes) : undefined
+  const [glyph, words] = unsettledStatus ?? statuses[status]
   const decidedAt = root?.decidedAt ?? endedAt
   const because = reason === undefined || status === "suspended" ? "" : `: ${plain(reason._tag)}`
   const hasDrain = stoppedAt !== undefined && status !== "unfinished"
@@ -65,7 +65,7 @@ export const headerOf = (fanout: Fanout): Header => {
 }
 
 /** A plan may succeed although one of its writes is not settled, and its heading must not hide that. */
-const looseEndOf = (lanes: ReadonlyArray<Lane>): readonly [Glyph, string] | undefined => {
+const findUnsettledStatus = (lanes: ReadonlyArray<Lane>): readonly [Glyph, string] | undefined => {
   if ([...statesIn(lanes).values()].includes("compensationFailed")) return ["bad", "Left a change not undone after"]
   return callsToCheck(lanes) > 0 ? ["doubt", "Left a change in doubt after"] : undefined
 }

@@ -39,7 +39,7 @@ export const handOverJob = (job: Job, codeFiber: CodeFiber, millis: number): Eff
   })
   const endCode = Effect.suspend(() => {
     job.lifecycle.advanceTo("ended")
-    // no result waits for its turn in the replay any more
+    // no result waits for its position in the replay any more
     job.replay.jobOrder.end()
     // interrupt the fan-outs and nested jobs that the code has asked for since the handover began
     handover.endPostponed()
@@ -82,7 +82,7 @@ export const storeElapsedTime = (job: Job): void => {
  */
 export const endRehearsal = (job: Job, codeFiber: CodeFiber): Effect.Effect<void> => {
   job.lifecycle.advanceTo("ended")
-  // This delivers all results that still wait for their turn in the replay. It calls the function just before that, or
+  // This delivers all results that still wait for their position in the replay. It calls the function just before that, or
   // the code would continue with those results.
   job.replay.jobOrder.end(() => codeFiber.interruptUnsafe())
   job.lifecycle.endPostponed()

@@ -23,15 +23,15 @@ export const readFinishedJobs = Effect.fnUntraced(function* (
   log: Log,
   rows: ReadonlyArray<JobRow>
 ): Effect.fn.Return<ReadonlyMap<string, FinishedJob>, LogError> {
-  const begun = rows.filter(({ tickCount }) => tickCount > 0)
+  const rowsWithTicks = rows.filter(({ tickCount }) => tickCount > 0)
   const finished = new Map<string, FinishedJob>()
-  if (begun.length === 0) return finished
+  if (rowsWithTicks.length === 0) return finished
   const mailboxes = yield* Effect.catchIf(
-    storeOf(log).readMailboxes(begun.map(({ session }) => programMailboxOf(session))),
+    storeOf(log).readMailboxes(rowsWithTicks.map(({ session }) => programMailboxOf(session))),
     ({ reason }) => reason._tag === "Unreadable",
     () => Effect.succeed([])
   )
-  for (const [i, { incarnation, session: id, tickCount }] of begun.entries()) {
+  for (const [i, { incarnation, session: id, tickCount }] of rowsWithTicks.entries()) {
     const records = mailboxes[i] ?? []
     const first = findRequest({ records })
     const reply = findResultAt(records, tickCount)

@@ -30,7 +30,7 @@ export const readWhereStored = <Run extends RunAddress, A>(
   runs: ReadonlyArray<Run>,
   read: (runs: ReadonlyArray<Run>) => Effect.Effect<A, LogError>
 ): Effect.Effect<A, LogError> =>
-  Effect.flatMap(Effect.zip(read(runs), followToPastRounds(log, runs)), ([result, followed]) => {
-    const hasMoved = followed.some(({ session }, i) => session !== runs[i]!.session)
-    return hasMoved ? readWhereStored(log, followed, read) : Effect.succeed(result)
+  Effect.flatMap(Effect.zip(read(runs), followToPastRounds(log, runs)), ([result, currentAddresses]) => {
+    const hasMoved = currentAddresses.some(({ session }, i) => session !== runs[i]!.session)
+    return hasMoved ? readWhereStored(log, currentAddresses, read) : Effect.succeed(result)
   })

@@ -1,5 +1,8 @@
 /**
  * Fan-outs and sessions as Effects of version 3.
+ *
+ * The two versions meet through promises, because their fibers and causes differ. So this package returns reports
+ * instead of typed errors.
  */
 import * as Promised from "@toolscope/promise"
 import * as Effect from "effect/Effect"

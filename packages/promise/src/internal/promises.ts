@@ -1,5 +1,8 @@
 /**
  * Between promises and Effects.
+ *
+ * This package uses the core's public modules and its `internal/shared`, and brings its own Effect 4. Effect also
+ * checks its JSON Schemas, so nobody needs a second validator.
  */
 import * as Effect from "effect/Effect"
 

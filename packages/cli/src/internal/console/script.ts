@@ -1,6 +1,6 @@
 /**
  * The script of the page. It asks for the view that the fragment names, again and again, and Idiomorph merges each into
- * the document. A refresh never touches a form, the focus or what is unfolded.
+ * the document. The server renders all HTML. A refresh never touches a form, the focus or what is unfolded.
  */
 import { drafts } from "./drafts.ts"
 

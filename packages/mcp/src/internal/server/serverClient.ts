@@ -3,6 +3,13 @@
  *
  * The SDK's client speaks the protocol. But it forgets a request that it cancels, while we still wait for the answer, so we cancel by ourselves. Each request
  * ends in one of four ways: answered, refused, not sent, or lost.
+ *
+ * We also replace the SDK in these places:
+ *
+ * - We read results ourselves, because its client refuses a whole result for one odd part.
+ * - Over stdio, we send `initialize` first (`transport/negotiateVersion.ts`). We write one line at a time, so that a
+ *   failed write names one call.
+ * - We add tokens ourselves (`login/`), because its transports refresh once for each refused request.
  */
 import {
   Client,

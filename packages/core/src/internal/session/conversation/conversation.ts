@@ -6,6 +6,14 @@
  * - **Reads always start.** A turn begins beside work that was left behind, in this session or in an earlier one. The
  *   engine then refuses only the writes that this work could disturb (`engine/agents/leftBehind.ts`).
  * - **A turn that may write is stored**, as a session of its own, if the conversation has a log.
+ *
+ * A loop decodes the calls of a response, and translates their results. This folder does what lies between:
+ *
+ * 1. `earlyReadStarter.ts` starts reads while the model writes.
+ * 2. `turnPlan.ts` makes the plan, and later finds each call in the report.
+ * 3. `startFanout` starts that plan as an ordinary fan-out. `refusals.ts` refuses looping calls, and words a refused
+ *    fan-out.
+ * 4. `callResults.ts` makes each result, in the words of `report/explain.ts`.
  */
 import * as Effect from "effect/Effect"
 import type { FanoutError } from "../../../FanoutError.ts"

@@ -12,10 +12,12 @@ const maxRounds = 10_000
 /** Returns the age of each tick, in milliseconds. */
 export const findAges = ({ eventsByTick, run }: EventWriter, { fanout }: Snapshot): ReadonlyArray<number> => {
   // one wait for each set of deadlines that have run together, after the first tick that has this set
-  const waits = [...Map.groupBy(eventsByTick, ({ runningDeadlines }) => runningDeadlines.join()).values()].map(([after]) => ({
-    after: after!,
-    millis: 0
-  }))
+  const waits = [...Map.groupBy(eventsByTick, ({ runningDeadlines }) => runningDeadlines.join()).values()].map(
+    ([after]) => ({
+      after: after!,
+      millis: 0
+    })
+  )
   const deadlines = [...run.timersByNode.values()].flatMap(({ left: whole, node }) => {
     if (whole === undefined || !Decision.isActive(run.decisionState, node)) return []
     const remainingMillis = fanout.deadlines.find((saved) => saved.node === node)?.left

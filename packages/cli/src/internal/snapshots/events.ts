@@ -104,7 +104,12 @@ export class EventWriter {
     const runningDeadlines = [...timersByNode.values()].flatMap(({ left, node, type }) =>
       type === "deadline" && left === undefined ? [node] : []
     )
-    const runEvents = { run: opening.place, events: events as ReadonlyArray<Json>, starts, ...agreements.takeFindings() }
+    const runEvents = {
+      run: opening.place,
+      events: events as ReadonlyArray<Json>,
+      starts,
+      ...agreements.takeFindings()
+    }
     this.eventsByTick.push({ runEvents, runningDeadlines })
   }
 
@@ -247,7 +252,9 @@ export class EventWriter {
 
   private checkQuorums(): void {
     const { compiled, decisionState } = this.run
-    const agreeing = new Set(this.eventsByTick.flatMap(({ runEvents }) => runEvents.agreed?.map(([child]) => child) ?? []))
+    const agreeing = new Set(
+      this.eventsByTick.flatMap(({ runEvents }) => runEvents.agreed?.map(([child]) => child) ?? [])
+    )
     for (const quorum of this.customQuorums) {
       const opinions = compiled.nodes[quorum]!.children.filter(
         (child) => Decision.decision(decisionState, child) === "succeeded" && !agreeing.has(child)

@@ -15,7 +15,11 @@ interface AgedRunEvents {
 }
 
 /** `after` lists the results that the job has received before it asks for this run. Without it, no replay waits for the run. */
-const agedEventsOf = (snapshot: Snapshot, placement: Placement, after?: ReadonlyArray<string>): ReadonlyArray<AgedRunEvents> => {
+const agedEventsOf = (
+  snapshot: Snapshot,
+  placement: Placement,
+  after?: ReadonlyArray<string>
+): ReadonlyArray<AgedRunEvents> => {
   const opening = openingOf(snapshot, placement)
   const writer = new EventWriter(snapshot, opening).write()
   const ages = findAges(writer, snapshot)

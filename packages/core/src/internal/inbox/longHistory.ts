@@ -43,5 +43,13 @@ export const findLongHistory = (
   const tickAtLimit = ticks.find(({ seq }) => seq >= longHistoryTicks)
   if (tickAtLimit === undefined || !isUnfinished(ticks) || !hasSeveralFanouts(ticks)) return undefined
   const id = shortHash(session, longHistoryTool, roundIn(ticks))
-  return { id, at: Math.floor(tickAtLimit.time), keeper: serviceName, tool: longHistoryTool, why, error, canRetry: false }
+  return {
+    id,
+    at: Math.floor(tickAtLimit.time),
+    keeper: serviceName,
+    tool: longHistoryTool,
+    why,
+    error,
+    canRetry: false
+  }
 }

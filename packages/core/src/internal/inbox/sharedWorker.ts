@@ -33,7 +33,9 @@ export class SharedWorker {
 
     const dispatchVisits = (now: number) => {
       const allServiceNames = [...this.members].flatMap(({ serviceNames }) => serviceNames)
-      return Effect.map(listDueServiceNames(now, allServiceNames), (dueServiceNames) => this.notifyMembers(dueServiceNames))
+      return Effect.map(listDueServiceNames(now, allServiceNames), (dueServiceNames) =>
+        this.notifyMembers(dueServiceNames)
+      )
     }
     return Effect.gen({ self: this }, function* () {
       const { runLastRound, runRound, visitDueSessions } = yield* makeRounds({ ...worker, dispatchVisits })

@@ -36,7 +36,9 @@ export class HeldSleepEnds {
       if (isStoredSleep({ place: runEvents.run }) && eventsOf(runEvents).some(({ type }) => type === "abandoned"))
         hold.places.add(runEvents.run)
     const isEndOfSleep =
-      eventsByRun.length === 0 ? storesOrder && hold.places.size > 0 : eventsByRun.every(({ run }) => hold.places.has(run))
+      eventsByRun.length === 0
+        ? storesOrder && hold.places.size > 0
+        : eventsByRun.every(({ run }) => hold.places.has(run))
     if (isEndOfSleep) return void hold.writes.push(write)
     this.release()
     write()

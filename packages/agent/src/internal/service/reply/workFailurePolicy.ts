@@ -50,7 +50,13 @@ export class WorkFailurePolicy {
   ): LogEffect<undefined> {
     const tool = waitingTool ?? "chat"
     return Effect.as(
-      reportStalledSession(this.log, this.workItem.session, { keeper: this.storedServiceName, tool, why, error, canRetry }),
+      reportStalledSession(this.log, this.workItem.session, {
+        keeper: this.storedServiceName,
+        tool,
+        why,
+        error,
+        canRetry
+      }),
       undefined
     )
   }

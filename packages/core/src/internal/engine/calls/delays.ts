@@ -24,7 +24,12 @@ export const sleepOn = (engine: Engine, millis: number): Effect.Effect<void> =>
 const testClockPatienceMillis = 1_000
 
 /** Returns the function that ends the watch. */
-const watchTestClock = (context: RunContext, engine: Engine, spec: CallSpec, { tool, until }: Delay): (() => void) | undefined => {
+const watchTestClock = (
+  context: RunContext,
+  engine: Engine,
+  spec: CallSpec,
+  { tool, until }: Delay
+): (() => void) | undefined => {
   // a sweep advances its own clock, and would count this timer as the program's
   if (!("adjust" in engine.clock) || Context.get(context.services, Harness) !== undefined) return undefined
   let lastReading = nowOf(engine)

@@ -117,7 +117,12 @@ export const restoreInFlight = (live: LiveRun): void => {
  * The lost writes of a conversation that has moved here. Their runs are not replayed, and the log has neither their
  * `landsWithin` nor their server. So we assume those of the later write if the tool is the same, and the worst otherwise.
  */
-const listLostElsewhere = (context: RunContext, engine: Engine, spec: CallSpec, later: WriteTarget): ReadonlyArray<WriteInFlight> => {
+const listLostElsewhere = (
+  context: RunContext,
+  engine: Engine,
+  spec: CallSpec,
+  later: WriteTarget
+): ReadonlyArray<WriteInFlight> => {
   if (context.watch?.rootWatcher.settings.hasGuessedWrites === true) return []
   const lists = listsOf(context)
   const asRequest = ({ contract, isKnownToWrite, lost, params, tool }: Write): WriteInFlight | ReadonlyArray<never> => {
@@ -174,7 +179,9 @@ export const listWritesAhead = (live: LiveRun, spec: CallSpec): ReadonlyArray<Wr
   if (isInCleanupAfterStop(live)) return []
   if (requests.length === 0 && !watch?.rootWatcher.memory.lostWrites.size) return requests
   const write = targetOf(live, spec)
-  return [...requests, ...listLostElsewhere(context, engine, spec, write)].filter((request) => mustFollow(live, write, request))
+  return [...requests, ...listLostElsewhere(context, engine, spec, write)].filter((request) =>
+    mustFollow(live, write, request)
+  )
 }
 
 export const findLastToLand = (requests: ReadonlyArray<WriteInFlight>): WriteInFlight =>

@@ -46,7 +46,8 @@ const mayBeVerified = (context: RunContext, { doubt, outer: enclosingCall, sourc
  * reads.
  */
 export const inviteVerificationReads = (
-  context: RunContext, engine: Engine,
+  context: RunContext,
+  engine: Engine,
   { contract }: CallSpec,
   earlierWrites: ReadonlyArray<EarlierWrite>
 ): ReadonlyArray<string> => {
@@ -77,7 +78,8 @@ export const isVerificationRead = (context: RunContext, call: CallFacts): boolea
  * than `maxReadDelayMillis` is skipped: the read then begins too early for that write, and does not count for it.
  */
 export const beginVerificationRead = Effect.fnUntraced(function* (
-  context: RunContext, engine: Engine,
+  context: RunContext,
+  engine: Engine,
   call: CallFacts
 ): Effect.fn.Return<void> {
   const { memory } = context.watch!.rootWatcher
@@ -106,7 +108,8 @@ export type VerifiedDoubts = ReadonlyArray<readonly [Doubt, VerificationRead]>
  * because a sibling call may consume a verification read first.
  */
 export const prepareVerifiedDoubts = Effect.fnUntraced(function* (
-  context: RunContext, engine: Engine,
+  context: RunContext,
+  engine: Engine,
   { contract }: CallSpec,
   findMatches: () => ReadonlyArray<Match>
 ): Effect.fn.Return<() => VerifiedDoubts, LogError> {
@@ -132,10 +135,7 @@ export const prepareVerifiedDoubts = Effect.fnUntraced(function* (
  * Records in the inbox that these writes were repeated after a verification read. Their entries stay open, because the
  * model may have misread, and whoever checks them must know of the duplicate.
  */
-export const recordRepeatAfterRead = (
-  engine: Engine,
-  verifiedDoubts: VerifiedDoubts
-): Effect.Effect<void, LogError> =>
+export const recordRepeatAfterRead = (engine: Engine, verifiedDoubts: VerifiedDoubts): Effect.Effect<void, LogError> =>
   Effect.forEach(
     verifiedDoubts,
     ([doubt, { readTool }]) =>

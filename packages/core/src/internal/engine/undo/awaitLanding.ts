@@ -55,5 +55,8 @@ export const awaitLandingBeforeUndo = (
   if (until - now > limitMillis) return Effect.succeed(false)
   const waits = (outermostOf(live).landingWaits ??= new LandingWaits())
   waits.addUndoWait(now, until)
-  return Effect.as(whileDelayed(live, spec, { before: "undo", key, tool, until }, awaitLanding(live.engine, requests)), true)
+  return Effect.as(
+    whileDelayed(live, spec, { before: "undo", key, tool, until }, awaitLanding(live.engine, requests)),
+    true
+  )
 }

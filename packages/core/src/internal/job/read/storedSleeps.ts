@@ -12,7 +12,8 @@ export const findFirstSleepEnd = (ticks: ReadonlyArray<Tick>): number => {
       const { opened, run: place } = runEvents
       if (!isStoredSleep({ place })) continue
       if (opened !== undefined) endsByPlace.set(place, time + (decodeOpening(opened).opening.pause ?? Infinity))
-      if (endsSleep(runEvents) || eventsOf(runEvents).some(({ type }) => type === "abandoned")) endsByPlace.delete(place)
+      if (endsSleep(runEvents) || eventsOf(runEvents).some(({ type }) => type === "abandoned"))
+        endsByPlace.delete(place)
     }
   return [...endsByPlace.values()].reduce((first, end) => Math.min(first, end), Infinity)
 }
@@ -21,5 +22,8 @@ export const findFirstSleepEnd = (ticks: ReadonlyArray<Tick>): number => {
 export const readLastSleepEnd = (ticks: ReadonlyArray<Tick>): { hasEnded: boolean; hasWorkAfterIt: boolean } => {
   const allRunEvents = ticks.flatMap((tick) => tick.parts)
   const index = allRunEvents.findLastIndex(endsSleep)
-  return { hasEnded: index !== -1, hasWorkAfterIt: allRunEvents.slice(index + 1).some(({ opened }) => opened !== undefined) }
+  return {
+    hasEnded: index !== -1,
+    hasWorkAfterIt: allRunEvents.slice(index + 1).some(({ opened }) => opened !== undefined)
+  }
 }

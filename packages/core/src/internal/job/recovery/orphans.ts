@@ -220,7 +220,8 @@ const decideOrphanEnd = (
   // contract has
   const isInDoubt = actsAtStart
     ? mayHaveActed
-    : (effectsCutOff.some(lacksOutcome) && hasProbe(contract)) || findUnsafeEffect(live.recovery, call, true) !== undefined
+    : (effectsCutOff.some(lacksOutcome) && hasProbe(contract)) ||
+      findUnsafeEffect(live.recovery, call, true) !== undefined
   const effect: EffectFact | undefined = mayHaveActed
     ? {
         ordinal: 0,

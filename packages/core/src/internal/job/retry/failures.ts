@@ -92,7 +92,8 @@ export class Failures {
   findLastInterruption(): number | undefined {
     const ownPlaces = new Set(this.runsOf().map(({ run }) => run.opening.place))
     const opensOwnRun = (runEvents: RunEvents): boolean => Boolean(runEvents.opened) && ownPlaces.has(runEvents.run)
-    const interruptsOwnRun = (runEvents: RunEvents): boolean => ownPlaces.has(runEvents.run) && isInterruptionByJob(runEvents)
+    const interruptsOwnRun = (runEvents: RunEvents): boolean =>
+      ownPlaces.has(runEvents.run) && isInterruptionByJob(runEvents)
     const lastOpenedAt = this.ticks.findLastIndex(({ parts }) => parts.some(opensOwnRun))
     // begin at 1 or later, because the first tick of a log is never set aside
     const candidates = this.ticks.slice(Math.max(1, this.firstSeq, lastOpenedAt))
@@ -174,7 +175,10 @@ export class Failures {
     if (input !== undefined || retry !== undefined) return true
     return parts.some((runEvents) => {
       const { caller, run } = this.history.at(runEvents.run)
-      const nodes = [...runEvents.starts, ...eventsOf(runEvents).flatMap((event) => ("node" in event ? event.node : []))]
+      const nodes = [
+        ...runEvents.starts,
+        ...eventsOf(runEvents).flatMap((event) => ("node" in event ? event.node : []))
+      ]
       const concernsWrite = nodes.flatMap((node) => run.calls.get(node) ?? []).some(mayWrite)
       const opensRunOfJob = runEvents.opened !== undefined && caller === undefined
       return concernsWrite || eventsOf(runEvents).some(isAboutQuestion) || opensRunOfJob

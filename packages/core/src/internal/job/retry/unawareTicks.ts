@@ -36,7 +36,9 @@ export const listUnawareTicks = ({ history, deliveredAt, ticks }: Failures, from
   const affectedRuns = new Set<string>()
   const isInsideAffected = (place: string): boolean => [...affectedRuns].some((run) => isAtOrInside(place, run))
   const isAffected = (runEvents: RunEvents): boolean =>
-    hasFailure(runEvents) || isInsideAffected(runEvents.run) || [...affectedRuns].some((run) => isAtOrInside(run, runEvents.run))
+    hasFailure(runEvents) ||
+    isInsideAffected(runEvents.run) ||
+    [...affectedRuns].some((run) => isAtOrInside(run, runEvents.run))
   for (const tick of ticks.slice(from)) {
     const { parts, seq } = tick
     const isLate = ({ run }: RunEvents): boolean =>
@@ -45,7 +47,9 @@ export const listUnawareTicks = ({ history, deliveredAt, ticks }: Failures, from
     const positions = positionsIn(tick)
     const received = positions.flatMap(({ after }) => after.map(placeOfKey)).filter((run) => affectedRuns.has(run))
     // an opening holds a part of its owner's order, so the rest of that order cannot stay without it
-    const opened = parts.flatMap((runEvents) => (runEvents.opened !== undefined && isAffected(runEvents) ? runEvents.run : []))
+    const opened = parts.flatMap((runEvents) =>
+      runEvents.opened !== undefined && isAffected(runEvents) ? runEvents.run : []
+    )
     for (const run of [...received, ...opened]) {
       const { caller } = history.at(run)
       if (caller === undefined) return unaware

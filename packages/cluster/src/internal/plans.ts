@@ -14,10 +14,10 @@ import * as Metric from "effect/Metric"
 import { PlanRequest, Refused, ReportJson } from "../Api.ts"
 import * as Program from "../Program.ts"
 import type { Runner } from "../Runner.ts"
-import { reportsFailures } from "./definition.ts"
+import { servesPlans } from "./definition.ts"
 import { unpack } from "./document.ts"
 
-const schemas = { input: PlanRequest, success: ReportJson, failure: Refused, [reportsFailures]: true }
+const schemas = { input: PlanRequest, success: ReportJson, failure: Refused, [servesPlans]: true }
 
 export const Plans = Program.make("ToolscopePlan", schemas)
 

@@ -37,13 +37,19 @@ export const isLogLost = (error: unknown): boolean =>
 /** A job inherits only these services from its request. Otherwise the cluster's `SqlClient` would replace a tool's own. */
 const pickInherited = Context.pick(Scope, ParentSpan, Entity.CurrentAddress)
 
+/** Encodes the result inside the job. A value that breaks its schema is then a defect of an unfinished job, which reaches a person. */
+const encodeReply = <I, A, E>({ messages }: Implementation<I, A, E>, id: string, value: A): Effect.Effect<string, never, Runner> =>
+  Effect.catchDefect(messages.reply.encode(id, Exit.succeed(value)), (cause) =>
+    Effect.die(new Error(`its result does not fit the schema success: ${describeErrorForEntry(cause)}`, { cause }))
+  )
+
 /**
  * `job` is the stored state before this run. Without a `jobRunner`, the job holds no call, and its failures reach its
- * code.
+ * code. `stopped` is a `Deferred` that completes when somebody stops the job, and `runSession` then interrupts it.
  */
 const runCode = Effect.fnUntraced(function* <I, A, E>(
   program: Implementation<I, A, E>,
-  { id, journal, request: { incarnation, onlyReplays }, run: jobRun, stopped }: DeliveryTry,
+  { id, journal, request: { incarnation, onlyReplays }, run: cacheOfReads, stopped }: DeliveryTry,
   job: StoredJob,
   { keyDigest, request: inputText }: Pick<StoredRequest, "keyDigest" | "request">,
   jobRunner: JobRunner | undefined
@@ -54,32 +60,30 @@ const runCode = Effect.fnUntraced(function* <I, A, E>(
   const ownServices = makeOwnServices && (yield* buildWhenAwaited(makeOwnServices(input)))
   const codeWithReply = runRound(runner, program, job, input).pipe(
     Effect.mapError((error): Own<E> => ({ _tag: "Own", error })),
-    // Encode inside the job. A value that breaks its schema is then a defect of an unfinished job, which reaches a person.
     Effect.flatMap((value): Effect.Effect<string | EndedRound> =>
       value instanceof EndedRound
         ? Effect.succeed(value)
-        : Effect.provideService(messages.reply.encode(id, Exit.succeed(value)), Runner, runner).pipe(
-            Effect.catchDefect((cause) =>
-              Effect.die(
-                new Error(`its result does not fit the schema success: ${describeErrorForEntry(cause)}`, { cause })
-              )
-            )
-          )
+        : Effect.provideService(encodeReply(program, id, value), Runner, runner)
     )
   )
-  // a job that began before the layer had `owner` would diverge with one
+  // The option `owner` names the job's user. The first tick stores it, and each replay must give the same, so a job that
+  // began before the layer had that option continues without it.
   const hasBegunWithoutOwner = job.ticks[0] !== undefined && job.ticks[0].job?.owner === undefined
   const ownerOption = findOwner === undefined || hasBegunWithoutOwner ? {} : { owner: findOwner(input) }
-  const crashOption = jobRunner?.defaultCrashLimit && { maxCrashes: defaultMaxCrashes }
+  // `defaultCrashLimit` is present only if the layer has no `maxCrashes` of its own
+  const usesDefaultCrashLimit = jobRunner?.defaultCrashLimit !== undefined
+  const crashOption = usesDefaultCrashLimit ? { maxCrashes: defaultMaxCrashes } : {}
   const options = { ...settings, ...crashOption, ...ownerOption, id, log: runner.log, drain: runner.drain }
   const run = { code: codeWithReply, options, incarnation, stopped }
   // a request whose input could not be checked against the first may only replay the job's end
   const checkedRun = unlessDeleted(runner.log, id, incarnation, onlyReplays ? replayOnly(run) : runSession(run, job))
   return yield* checkedRun.pipe(
     Effect.provideService(Journal.Current, journal),
-    Effect.provideService(CurrentJobRun, jobRun),
+    // lets the log reuse what this request has already read of the job
+    Effect.provideService(CurrentJobRun, cacheOfReads),
     // the job's value of the option `key`, which it occupies while it runs
     Effect.provideService(HeldKey, keyDigest),
+    // tells the core which service runs this job: `keeperOf` adds the prefix under which the log stores a Program's name
     Effect.provideService(SessionService, {
       session: id,
       name: serviceNameOfProgram(name),

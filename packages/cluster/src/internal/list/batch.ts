@@ -54,7 +54,7 @@ export const makeUntypedDefinition = (name: string): Definition<Schema.Json, Sch
   name,
   entity: entityOf(name),
   messages: messagesOf(Schema.Json, Schema.Json, Schema.Json),
-  reportsFailures: false
+  servesPlans: false
 })
 
 /** A job keeps the owner with which it began. Returns `undefined` if it has not begun. */

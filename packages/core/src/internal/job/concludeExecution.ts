@@ -99,6 +99,7 @@ const recordExit = <A, E, R>(
   const status = job.lifecycle.isInterrupted || hasEndedBeforeItsStop(execution, exit) ? "interrupted" : statusOf(exit)
   const hasFailed = status === "failed" || status === "died"
   finishJob(job, status, Exit.isFailure(exit) ? exit.cause : undefined, hasFailed ? failureForNow : undefined)
+  // a temporary failure that this execution has only replayed is tried again at once, so the parent need not hear of it
   if (hasFailed && execution.earlyEnd === undefined && !mustRetryAtOnce(execution)) reportFailureToParent(execution)
   // read `earlyEnd` only now, because storing the status may have failed
   const { earlyEnd } = execution
@@ -125,7 +126,7 @@ const deliverExit = <A, E, R>(
   services: Context.Context<R>
 ): Effect.Effect<A, E | JobError> => {
   const { callingFiber, job } = execution
-  const { entry, id, log } = execution.request
+  const { entry: ownRegistration, id, log } = execution.request
   // this reads no log, so it misses a message that another process has sent in the last seconds
   if (Exit.isSuccess(exit) && job.mailbox.hasIgnoredMessage(job.stopRequests.lastRead))
     warnOnce(unreadMessage, { services })
@@ -135,9 +136,10 @@ const deliverExit = <A, E, R>(
   // A conversation stores each turn as a session that never runs again. Its result has not waited for the log yet,
   // so no interruption may skip its flush.
   const flushResult = job.isReplayable ? flush : Effect.uninterruptible(flush)
-  // a job that has failed only for now stays open, so release its session for the next run
+  // A job that has failed only for now stays open, so release its session for the next run. Skip that if another
+  // `Session.run` of this process has meanwhile registered under the same id, because the session is then its own.
   const releaseAfterOutage = Effect.suspend(() =>
-    job.failureForNow !== undefined && findRunningJob(log, id) === entry ? releaseSession(log, id) : Effect.void
+    job.failureForNow !== undefined && findRunningJob(log, id) === ownRegistration ? releaseSession(log, id) : Effect.void
   )
   return Effect.andThen(flushResult, Effect.andThen(releaseAfterOutage, job.pendingUpdates.awaitBefore(exit)))
 }
@@ -155,6 +157,7 @@ const failWithEarlyEnd = <A, E, R>(execution: ExitedExecution<A, E, R>): Effect.
     execution.earlyEnd!._tag === "Suspended"
       ? job.pendingUpdates.awaitBefore(Effect.ignore(job.store.flushIfAppended()))
       : Effect.void
+  // an approval may warn of an earlier write in doubt, which somebody may have settled since the question was stored
   const failWith = (end: JobEnd): Effect.Effect<never, JobEnd> =>
     end._tag === "Suspended" ? Effect.flip(withCurrentWarnings(request.log, end)) : Effect.fail(end)
   // read `earlyEnd` again afterwards, because a failure of that flush replaces the suspension

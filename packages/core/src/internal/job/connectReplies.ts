@@ -50,13 +50,15 @@ export const connectReplies = (job: RepliesHost, mail: ReadonlyArray<Mail>, guar
   const { board } = job.session
   const store: ReplyStore = {
     post: (reply) => guard(log.post(id, reply)),
+    // an answer that does not fit its question's schema is rejected, and the inbox shows why
     recordRejection: (question, rejection) => guard(recordRejection(log, id, question, rejection))
   }
   const now = () => job.engine.clock.currentTimeMillisUnsafe()
+  // returns whether a signal in the mailbox lets the job continue
   const offerSignals = (mailbox: ReadonlyArray<Mail>) => job.signals?.onPoll(mailbox) === true
   const replies = new Replies(job.stopRequests.log, mail, store, board, now, job.store.flush, job.time, offerSignals)
-  for (const { question, run, top } of job.snapshot.questions) {
-    board.addWithoutWaiter(question, top, run)
+  for (const { question, run: placeOfRun, top: placeOfOutermostRun } of job.snapshot.questions) {
+    board.addWithoutWaiter(question, placeOfOutermostRun, placeOfRun)
     if (!isForPerson(question)) job.useSignals()
   }
   // V8 allocates a function as old if it is assigned to a field, so use `Object.assign`: see "Garbage" in development.md

@@ -7,11 +7,15 @@
  *
  * To *halt* a job means that this process stores nothing more for it. A *nested job* is a `Session.run` inside the code
  * of another job. Unlike a child job, it runs in place, and throws `Suspended` into that code when it waits.
+ *
+ * While a job runs, its `jobOrder` holds results back, so that a replay gets them in their stored order. Once the end
+ * of the job is stored, `jobOrder.end` delivers them all, to fibers that outlive the job. Without a stored end, it does not.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { Suspended } from "../../SessionError.ts"
 import type { Status } from "../log/encode.ts"
+import type { Instant } from "../run/event.ts"
 import type { Job } from "./job.ts"
 import { statusIn } from "./read/readLog.ts"
 import type { FailureForNow } from "./retry/outage.ts"
@@ -33,46 +37,48 @@ export const finishJob = (
   if (job.isRoundOver && status === "succeeded") return haltAfterRound(job)
 
   const now = job.engine.instant()
-  // an execution that has only replayed adds nothing to the journal, whose word for fan-outs is `cohorts`
-  if (store.hasAppended)
-    writeSessionEvent(job.session, now.time, job.places.runCount, {
-      type: "session.closed",
-      cohorts: job.fanoutCount,
-      budget: {}
-    })
+  // an execution that has only replayed adds nothing to the journal
+  if (store.hasAppended) writeEndToJournal(job, now)
   const error = cause && Cause.squash(cause)
   const awaitsNestedJob = status === "open" && error instanceof Suspended
+  // A nested job's `Suspended` has interrupted any timeout around it, and the ticks that say so are still deferred. If
+  // this job now waits for the nested one, those timeouts must keep running. So `storeRestForNestedJob` drops the
+  // deferred ticks, and stores when to wake this job. No further tick may follow dropped ones.
   if (awaitsNestedJob) job.time.storeRestForNestedJob(error.session)
-  // A nested job's `Suspended` interrupts a timeout around it. If the log stored the end of that timeout's sleep, the
-  // timeout would begin again in each run. So `heldSleepEnds` keeps such ticks back until now. If this job waits for the
-  // nested one, the line above has dropped them, and no tick may follow a dropped one. Otherwise `release` stores them.
-  if (store.heldSleepEnds.hasDropped) return lifecycle.advanceTo("halted")
-  store.heldSleepEnds.release()
+  if (store.deferredTicks.hasDropped) return lifecycle.advanceTo("halted")
+  store.deferredTicks.store()
 
-  const resultOrder = job.replay.jobOrder
-  if (failureForNow !== undefined) {
-    // Store no status, so that the job stays unfinished. Its next run looks for this failure in the last tick, so halt
-    // before anything else is stored.
-    store.storeFailureForNow(failureForNow.from, now)
-    lifecycle.advanceTo("halted")
-    job.failureForNow = failureForNow
-    return resultOrder.end()
-  }
+  if (failureForNow !== undefined) return storeFailureForNow(job, failureForNow, now)
   // store no status if the code exits before the replay has delivered all stored results: runs may still be unfinished
-  if (!resultOrder.hasCaughtUp) return
-  if (status === "open") {
-    // A job with unfinished writes has a row with a heartbeat, which `scopes` keeps. This log does not show the wait for
-    // a nested job, so the inbox would take the job for abandoned. An empty tick removes that row.
-    const mustRemoveHeartbeatRow = awaitsNestedJob && job.scopes.onNestedJobSuspended()
-    if (mustRemoveHeartbeatRow) store.append([], now)
-    return
-  }
-  store.storeStatus(status, now)
-  // a job that has died still needs an operator, so it keeps its entry in the inbox
-  if (store.status !== "died") job.stuck?.markUnstuck()
-  job.stopRequests.dropRemaining()
-  resultOrder.end()
+  if (!job.replay.jobOrder.hasCaughtUp) return
+  if (status !== "open") return storeFinalStatus(job, status, now)
+  // While a job has unfinished writes, `scopes` keeps a row with a heartbeat for it. This job is about to leave the
+  // process, and the inbox would take the silent row for a crash. An empty tick removes that row.
+  const mustRemoveHeartbeatRow = awaitsNestedJob && job.scopes.onNestedJobSuspended()
+  if (mustRemoveHeartbeatRow) store.append([], now)
 }
+
+/** The ordinary end: the job has succeeded, failed, died or been stopped. */
+const storeFinalStatus = (job: Job, status: Status, now: Instant): void => {
+  job.store.storeStatus(status, now)
+  // a job that has died still needs an operator, so it keeps its entry in the inbox
+  if (job.store.status !== "died") job.stuck?.markUnstuck()
+  job.stopRequests.dropRemaining()
+  job.replay.jobOrder.end()
+}
+
+/** The job stays unfinished. Its next execution looks for this failure in the last tick, so halt before another is stored. */
+const storeFailureForNow = (job: Job, failure: FailureForNow, now: Instant): void => {
+  const { from: retryPoint } = failure
+  job.store.storeFailureForNow(retryPoint, now)
+  job.lifecycle.advanceTo("halted")
+  job.failureForNow = failure
+  job.replay.jobOrder.end()
+}
+
+/** The event is that of any session. Its word for fan-outs is `cohorts`, and its `budget` is empty because a job has none. */
+const writeEndToJournal = ({ fanoutCount, places, session }: Job, now: Instant): void =>
+  writeSessionEvent(session, now.time, places.runCount, { type: "session.closed", cohorts: fanoutCount, budget: {} })
 
 /** Ends the polls, timers and heartbeats that have accompanied the code. */
 const stopBackgroundWork = (job: Job): void => {
@@ -88,7 +94,7 @@ const stopBackgroundWork = (job: Job): void => {
 
 /** After `Program.again`, the job gets no status, because it starts again in a new round, with an empty log. */
 const haltAfterRound = (job: Job): void => {
-  job.store.heldSleepEnds.release()
+  job.store.deferredTicks.store()
   // the next round inherits from the first tick, and only a process that has stored a tick is sure to own the session
   if (!job.store.hasAppended) job.store.append([], job.engine.instant())
   job.stopRequests.dropRemaining()

@@ -35,7 +35,7 @@ export const findWaitsOfFailure = (callWaits: CallWaits, failed: FailedAttempt):
   return Contract.actsAtStart(contract) ? waitForRequest(callWaits, failed) : waitForCommit(callWaits, failed)
 }
 
-/** The wait of a read, a step or a model, if it has one. */
+/** The wait of a call that changes nothing, if it has one: a read, a request to a model, or a `Session.step`. */
 const waitForRead = (
   callWaits: CallWaits,
   { attempt: { call }, end, isUnexplained, live }: FailedAttempt
@@ -44,6 +44,7 @@ const waitForRead = (
   const isOutage = end.mayPass === "later"
   // a model has refused its key, or the account is empty
   const needsPerson = end.mayPass === "onceMended" && isRefusedAccount(errorOf(end))
+  // if the code has given the call a `retry` or another model, that is its remedy, and the job does not wait
   if (hasOwnRemedy(call) || !(isOutage || needsPerson || isUnexplained)) return undefined
   const why = call.stop === undefined ? describeError(errorOf(end)) : timeoutText
   return { waits: [{ ...callWaits.ofRefusal(live, call, why), needsPerson, onlyReads: true }] }
@@ -59,6 +60,7 @@ const waitForRequest = (callWaits: CallWaits, failed: FailedAttempt): WaitsOfCal
   const why = describeOutageOfAttempt(failed)
   if (why === undefined) return undefined
   const isFoundByProbe = end.probed === "yes"
+  // `acted` is also "no" after a probe has found nothing, but that request was sent, and may still arrive
   const wasNeverSent = end.acted === "no" && end.probed === undefined
   const isRefused = end.fates?.[0] === "refused" || wasNeverSent
   if (isRefused && !isFoundByProbe && !call.history.ownEffects.some(isInDoubt)) {
@@ -74,7 +76,10 @@ const waitForRequest = (callWaits: CallWaits, failed: FailedAttempt): WaitsOfCal
   return { waits: [callWaits.ofLostAnswer(write, tool.success, whyInDoubt, end)] }
 }
 
-/** The wait of a tool that marks its writes with `Commit`, if it has one. Only its last commit can be sent again. */
+/**
+ * The wait of a tool that marks its writes with `Commit`, if it has one. Only its last commit can be sent again.
+ * The effect of a commit has two numbers: `ordinal` counts the commits of its attempt, and `order` is its id in the job.
+ */
 const waitForCommit = (callWaits: CallWaits, failed: FailedAttempt): WaitsOfCall | undefined => {
   const { attempt, childRuns, end, live } = failed
   const { call } = attempt
@@ -100,6 +105,7 @@ const waitForCommit = (callWaits: CallWaits, failed: FailedAttempt): WaitsOfCall
   const hasReactedToCommit = childRuns.some(({ commitsBefore }) => commitsBefore === commitCount)
   if (hasReactedToCommit) return undefined
 
+  // the last commit has failed, or was cut off: find out what is known of it
   const isRefused =
     effect.state === "absent" || (effect.state === "unknown" && end.fates?.[effect.ordinal] === "refused")
   const write = { live, call, key: effect.key }
@@ -121,6 +127,7 @@ const waitForCommit = (callWaits: CallWaits, failed: FailedAttempt): WaitsOfCall
 
 /** Describes the failure of a write for an operator, if it may be temporary. Returns `undefined` for any other. */
 const describeOutage = (error: unknown, { attempt, isUnexplained, live }: FailedAttempt): string | undefined => {
+  // after a repeated idempotency key, a 409 only says that the service still works on the first request
   const { outlook } = judgeFailure(error, { repeatsKey: hasRepeatedKey(live, attempt.call) })
   return isUnexplained || outlook === "outage" ? describeError(error) : undefined
 }

@@ -68,9 +68,9 @@ const makeJobRunner = <I, A, E>(
   // A session that no process has released *is taken*, so its last run has crashed. The log of a sweep does not tell that,
   // and its crashes are nobody's fault.
   const hasDefaultLimit = program.settings.maxCrashes === undefined && job.isTaken !== undefined
-  const defaultCrashLimit = hasDefaultLimit ? { wasCutOff: job.isTaken } : undefined
+  const defaultCrashCounting = hasDefaultLimit ? { wasCutOff: job.isTaken } : undefined
   return {
-    defaultCrashLimit,
+    defaultCrashCounting,
     keepsStoredWords,
     repeatsUndos,
     tryForMillis,

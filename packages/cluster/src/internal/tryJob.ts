@@ -3,6 +3,8 @@
  *
  * A success comes back as its *reply*, which is the caller's result as text. If the code returns `Program.again`, an
  * `EndedRound` comes back instead. `runAndStore.ts` stores what follows from either.
+ *
+ * A request names its *incarnation*, a random number that tells a job from a deleted one with the same id.
  */
 import { type JobRunner, SessionService } from "@toolscope/core/internal/shared/inbox"
 import { describeErrorForEntry, GivenUp } from "@toolscope/core/internal/shared/runners"
@@ -27,7 +29,7 @@ import { EndedRound, runRound } from "./rounds.ts"
 import type { DeliveryTry, Implementation } from "./delivery.ts"
 import type { Failure } from "./failures.ts"
 
-/** The first crash is not counted, so a job is given up after five. */
+/** For a layer without `maxCrashes`. The first crash is not counted, so a job is given up after five. */
 const defaultMaxCrashes = 4
 
 /** Whether this runner has lost the log for now: it may be usable later, or belong to another runner by then. */
@@ -70,12 +72,11 @@ const runCode = Effect.fnUntraced(function* <I, A, E>(
   // began before the layer had that option continues without it.
   const hasBegunWithoutOwner = job.ticks[0] !== undefined && job.ticks[0].job?.owner === undefined
   const ownerOption = findOwner === undefined || hasBegunWithoutOwner ? {} : { owner: findOwner(input) }
-  // `defaultCrashLimit` is present only if the layer has no `maxCrashes` of its own
-  const usesDefaultCrashLimit = jobRunner?.defaultCrashLimit !== undefined
-  const crashOption = usesDefaultCrashLimit ? { maxCrashes: defaultMaxCrashes } : {}
+  const crashOption = jobRunner?.defaultCrashCounting === undefined ? {} : { maxCrashes: defaultMaxCrashes }
   const options = { ...settings, ...crashOption, ...ownerOption, id, log: runner.log, drain: runner.drain }
   const run = { code: codeWithReply, options, incarnation, stopped }
-  // a request whose input could not be checked against the first may only replay the job's end
+  // A job that an old release has ended has no stored input, so we cannot tell whether this request has the same one.
+  // Such a request (`onlyReplays`) may replay the job to get its result, but must begin no call.
   const checkedRun = unlessDeleted(runner.log, id, incarnation, onlyReplays ? replayOnly(run) : runSession(run, job))
   return yield* checkedRun.pipe(
     Effect.provideService(Journal.Current, journal),
@@ -92,7 +93,8 @@ const runCode = Effect.fnUntraced(function* <I, A, E>(
     }),
     // outside `Session.run`, or these services would replace the clock that stores sleeps
     Effect.updateContext((request: Context.Context<never>) => Context.merge(layerServices, pickInherited(request))),
-    // report a defect in building the services here, because a stop ignores how its replay has ended
+    // A stop runs the code once more, to undo its writes, and then fails as `Stopped` whatever happened in that run.
+    // If the option `services` has died, no undo could run, so report that defect instead.
     Effect.catchCause((cause) => Effect.failCause(ownServices?.findDefect() ?? cause))
   )
 }, Effect.scoped)

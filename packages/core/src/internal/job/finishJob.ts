@@ -95,7 +95,8 @@ const stopBackgroundWork = (job: Job): void => {
 /** After `Program.again`, the job gets no status, because it starts again in a new round, with an empty log. */
 const haltAfterRound = (job: Job): void => {
   job.store.deferredTicks.store()
-  // the next round inherits from the first tick, and only a process that has stored a tick is sure to own the session
+  // Store a tick for two reasons. The next round copies fields of the first one, so the log must not be empty. And
+  // only a process that has stored a tick is sure to own the session.
   if (!job.store.hasAppended) job.store.append([], job.engine.instant())
   job.stopRequests.dropRemaining()
   job.halt("its round has ended")

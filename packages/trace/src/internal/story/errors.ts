@@ -8,7 +8,8 @@ import { fieldsOf } from "./messages.ts"
 
 /**
  * A stored text may quote the message of a `FanoutError`, such as `EssentialFailed (/: sold out)`, where `/` is the path of
- * a lone call. It may also quote our advice to a model.
+ * a lone call. It may also quote our advice to a model, as in "the same write has already happened: tell the person, and …"
+ * (`onceWording.ts` in the core).
  */
 export const inOperatorWords = (text: string): string =>
   text

@@ -37,6 +37,8 @@ const openProgram = async (url: string, write: Write): Promise<App> => {
     parameters: Schema.Struct({ id: Schema.String }),
     success: Schema.String,
     contract: Contract.request(),
+    // the first job under a key keeps its call open while all others start
+    timeout: "1 hour" as const,
     handler: ({ id }: { readonly id: string }) => Effect.promise(() => write(id))
   }
   const [Write, Pay] = [Tool.make("write", fields), Tool.make("pay", { ...fields, approval: "always" })]

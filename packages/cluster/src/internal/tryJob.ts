@@ -44,7 +44,11 @@ export const isLogLost = (error: unknown): boolean =>
 const pickInherited = Context.pick(Scope, ParentSpan, Entity.CurrentAddress)
 
 /** Encodes the result inside the job. A value that breaks its schema is then a defect of an unfinished job, which reaches a person. */
-const encodeReply = <I, A, E>({ messages }: Implementation<I, A, E>, id: string, value: A): Effect.Effect<string, never, Runner> =>
+const encodeReply = <I, A, E>(
+  { messages }: Implementation<I, A, E>,
+  id: string,
+  value: A
+): Effect.Effect<string, never, Runner> =>
   Effect.catchDefect(messages.reply.encode(id, Exit.succeed(value)), (cause) =>
     Effect.die(new Error(`its result does not fit the schema success: ${describeErrorForEntry(cause)}`, { cause }))
   )

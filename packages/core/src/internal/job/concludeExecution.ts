@@ -139,7 +139,9 @@ const deliverExit = <A, E, R>(
   // A job that has failed only for now stays open, so release its session for the next run. Skip that if another
   // `Session.run` of this process has meanwhile registered under the same id, because the session is then its own.
   const releaseAfterOutage = Effect.suspend(() =>
-    job.failureForNow !== undefined && findRunningJob(log, id) === ownRegistration ? releaseSession(log, id) : Effect.void
+    job.failureForNow !== undefined && findRunningJob(log, id) === ownRegistration
+      ? releaseSession(log, id)
+      : Effect.void
   )
   return Effect.andThen(flushResult, Effect.andThen(releaseAfterOutage, job.pendingUpdates.awaitBefore(exit)))
 }

@@ -13,7 +13,7 @@ import { withoutUrlSecrets } from "./internal/data/secrets/urlSecrets.ts"
 const TypeId = "~@toolscope/core/CallError"
 
 /**
- * The attempt, or an effect at the gate that has its own `timeout`, did not answer in time.
+ * The attempt, or a commit that has its own `timeout`, did not answer in time.
  *
  * @category Errors
  * @since 0.1.0
@@ -116,15 +116,15 @@ export class JournalRefused extends Data.TaggedClass("JournalRefused")<{ readonl
 /**
  * The handler did something that its contract rules out. Toolscope prevented it.
  *
- * - `readsOnly`: used the gate, but the contract says `effect: "none"`
- * - `commitsAtStart`: used the gate, but the contract does not say `commit: "marked"`
+ * - `readsOnly`: used `Commit.run`, but the contract says `effect: "none"`
+ * - `commitsAtStart`: used `Commit.run`, but the contract does not say `commit: "marked"`
  * - `undoIsMissing`: passed no `compensate` to `Commit.run`, but the contract says `compensate: "atCommit"`
- * - `hasEnded`: used the gate or asked after its attempt had ended, in a detached fiber or a finalizer
+ * - `hasEnded`: used `Commit.run` or asked after its attempt had ended, in a detached fiber or a finalizer
  * - `asks`: asked a person, but the tool commits at start
  * - `asksAtGate`: asked a person inside `Commit.run`
  * - `commitsAtGate`: used `Commit.run` inside `Commit.run`
- * - `commitsInComposite`: used the gate in a composite tool
- * - `commitsInAtomic`: used the gate inside `Fanout.atomic`, which undoes only the calls of fan-outs
+ * - `commitsInComposite`: used `Commit.run` in a composite tool
+ * - `commitsInAtomic`: used `Commit.run` inside `Fanout.atomic`, which undoes only the calls of fan-outs
  * - `anotherPath`: ran again in a stored session, left out a stored commit, and then made another commit in its place
  *
  * @category Errors

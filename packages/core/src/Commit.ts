@@ -1,51 +1,52 @@
 /**
- * **Commit** is the gate: the only place where a tool with `commit: "marked"` in its contract may change the world.
+ * A **commit** is a request that a handler wraps in {@link run}. A tool with `commit: "marked"` in its contract may
+ * change the world only inside its commits.
  *
- * If the call is stopped before its gate, nothing has happened, and the outcome is `Cancelled`. After the gate, the
- * report says whether the effect happened, was undone, or is unknown.
+ * If the call is stopped before its first commit, nothing has happened, and the outcome is `Cancelled`. Once a commit
+ * has begun, the report says whether its write happened, was undone, or is unknown.
  *
  * ## How a stopped call ends
  *
  * Choose the row by what the call was doing, and the column by the kind of tool. Each cell gives the outcome, then the
- * state of the effect. "Undone" means that the tool has a `compensate` and the call is in an `atomic`. A test checks
- * every cell, for every source of a stop.
+ * state of the effect. "Unmarked" and "marked" say whether the contract has `commit: "marked"`. "Undone" means that the
+ * tool has a `compensate` and the call is in an `atomic`. A test checks every cell, for every source of a stop.
  *
  * The call is **stopped** while it …
  *
  * <!-- stopped -->
  *
- * | | reads only | no gate | no gate, undone | gate | gate, undone | gate, `anywhere` |
+ * | | reads only | unmarked | unmarked, undone | marked | marked, undone | marked, `anywhere` |
  * | --- | --- | --- | --- | --- | --- | --- |
  * | waits for a permit | Skipped | Skipped | Skipped | Skipped | Skipped | Skipped |
- * | runs, before any gate | Cancelled | Unknown, unknown | Succeeded, compensated | Cancelled | Cancelled | Cancelled |
- * | runs, inside its gate | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
- * | runs, after its gate | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
+ * | runs, before any commit | Cancelled | Unknown, unknown | Succeeded, compensated | Cancelled | Cancelled | Cancelled |
+ * | runs, inside its commit | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
+ * | runs, after its commit | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
  * | waits between two attempts | Cancelled | Unknown, unknown | Cancelled, compensated | Unknown, committed | Cancelled, compensated | Unknown, committed |
- * | ignores the stop, before any gate | Cancelled, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind | Cancelled, left behind | Cancelled, left behind | Cancelled, left behind |
- * | ignores the stop, inside its gate | – | – | – | Unknown, unknown, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind |
+ * | ignores the stop, before any commit | Cancelled, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind | Cancelled, left behind | Cancelled, left behind | Cancelled, left behind |
+ * | ignores the stop, inside its commit | – | – | – | Unknown, unknown, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind |
  *
  * An attempt **times out** while it …
  *
  * <!-- timed out -->
  *
- * | | reads only | no gate | no gate, undone | gate | gate, undone | gate, `anywhere` |
+ * | | reads only | unmarked | unmarked, undone | marked | marked, undone | marked, `anywhere` |
  * | --- | --- | --- | --- | --- | --- | --- |
- * | runs, before any gate | Failed | Unknown, unknown | Failed, compensated | Failed | Failed | Failed |
- * | runs, inside its gate | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
- * | runs, after its gate | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
- * | ignores the stop, before any gate | Failed, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind | Failed, left behind | Failed, left behind | Failed, left behind |
- * | ignores the stop, inside its gate | – | – | – | Unknown, unknown, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind |
+ * | runs, before any commit | Failed | Unknown, unknown | Failed, compensated | Failed | Failed | Failed |
+ * | runs, inside its commit | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
+ * | runs, after its commit | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
+ * | ignores the stop, before any commit | Failed, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind | Failed, left behind | Failed, left behind | Failed, left behind |
+ * | ignores the stop, inside its commit | – | – | – | Unknown, unknown, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind |
  *
  * - A `Succeeded` call in these tables returned its result after the stop, so its `used` is `false`.
- * - A stopped write without a gate that will be undone gets nine tenths of `drain` to return. After that, it is `Cancelled`.
+ * - A stopped, unmarked write that will be undone gets nine tenths of `drain` to return. After that, it is `Cancelled`.
  * - A promise that rejects because its signal was aborted counts as a call without a result, not as a failure of the
  *   tool.
- * - An error after the stop is reported as `afterStop`. If that error means "nothing", a tool without a gate is
+ * - An error after the stop is reported as `afterStop`. If that error means "nothing", an unmarked tool is
  *   `Cancelled`.
  *
  * ## How a failed call ends
  *
- * | the tool | reads only | no gate | gate |
+ * | the tool | reads only | unmarked | marked |
  * | --- | --- | --- | --- |
  * | fails with a typed error, or is a promise tool that throws | `Failed` | `Failed`; the side effect is `unknown`, unless the error is a `Refusal`, or `failure` says "nothing" for it | `Failed` |
  * | returns a malformed value, or its `success` schema throws | `Failed` | `Failed`; the side effect is `unknown` | `Failed` |
@@ -80,7 +81,7 @@ export type { CommitOptions as Options } from "./internal/tool/running.ts"
  * A job adds a random part to the key. If the call sets `idempotencyKey`, the first commit uses that key,
  * and further ones add their number. Send {@link requestIdOf} of the key to the service.
  *
- * A transaction belongs inside one handler, and inside its gate:
+ * A transaction belongs inside one handler, and inside its commit:
  * `Commit.run((key) => sql.withTransaction(…), { compensate })`. Otherwise an undo may fail with
  * `the transaction has already ended`.
  *
@@ -88,8 +89,8 @@ export type { CommitOptions as Options } from "./internal/tool/running.ts"
  * | --- | --- |
  * | `Session.run` with a log | a `LogError`, before anything starts |
  * | a write, in the code of a job or its composite tools | a `PlanError` |
- * | a gate, a question or a child run, on the log's SQLite file | an error at once, because the transaction would block the log |
- * | a gate, a question or a child run, on another database | no error. The gate's write counts as `committed` only once the transaction commits; after a rollback, it is reported as a write that may have happened. In a child run's report, `committed` means "written in your transaction" |
+ * | a commit, a question or a child run, on the log's SQLite file | an error at once, because the transaction would block the log |
+ * | a commit, a question or a child run, on another database | no error. The commit's write counts as `committed` only once the transaction commits; after a rollback, it is reported as a write that may have happened. In a child run's report, `committed` means "written in your transaction" |
  * | a fan-out without a log | a report in which `committed` means "written in your transaction". Discard it if you roll back |
  *
  * Fails as `effect` fails. Dies with a `CallError` if the handler breaks its contract (`ContractViolation`), if the
@@ -157,7 +158,7 @@ export const run = <A, E, R, RUndo = never, RProbe = never>(
  */
 export const requestIdOf = (key: string): string => RequestId.requestIdOf(key)
 
-/** Passes only the encoded value through the gate, so that the first run and a replay decode the same JSON. */
+/** Passes only the encoded value through the commit, so that the first run and a replay decode the same JSON. */
 const commitEncoded = (
   attempt: Running,
   write: CommitEffect,

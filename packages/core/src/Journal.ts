@@ -4,14 +4,14 @@
  *
  * A journal has one *store*, which may refuse a record, and any number of *observers*. An observer never slows a run
  * down: if it reads too slowly, it misses events, and a `journal.dropped` event says how many. If the store refuses
- * an event, no further attempt starts and no write passes the gate.
+ * an event, no further attempt or commit starts.
  *
  * | `type` | says |
  * | --- | --- |
  * | `fanout.opened`, `fanout.closed` | a fan-out begins, with its plan, contracts and limits; it ends, with its report. Only late results and undos may follow the report |
  * | `fanout.resumed` | another process, or a later run, continues the fan-out |
  * | `call.*`, `attempt.*` | a call is queued, suspended or settled; an attempt starts, is refused, ends or is left behind |
- * | `effect.*` | a write reaches the gate, is committed or may have happened, is probed, or is undone |
+ * | `effect.*` | a write reaches its `Commit.run`, is committed or may have happened, is probed, or is undone |
  * | `question.*` | a question is asked, answered or withdrawn |
  * | `policy.decided`, `stop.*` | a policy has decided; a stop is requested, delivered and observed |
  * | `budget.*`, `session.*` | an attempt reserves its cost and is charged; a session opens, replans and closes |

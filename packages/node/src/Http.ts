@@ -102,7 +102,7 @@ const maxRedirects = 5
  * is then `Unknown`, because most servers finish a request anyway. With `interruption: "never"`, Toolscope waits for
  * the response until shortly before `drain` ends.
  *
- * With `commit: "marked"`, the request passes the gate: a stop then waits for the answer instead of closing the connection.
+ * With `commit: "marked"`, the request runs inside `Commit.run`: a stop then waits for the answer instead of closing the connection.
  *
  * `compensate` and `probe` may stand beside `request`, with typed parameters, as in `Tool.make`.
  *

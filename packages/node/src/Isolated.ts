@@ -109,7 +109,7 @@ export interface Options<
  * happened, so its outcome is `Unknown`.
  *
  * Keep side effects out of the module's top-level code, which runs before every call. The function gets only a few of your
- * environment variables, plus those in `env`, and it cannot reach the gate.
+ * environment variables, plus those in `env`, and it cannot use `Commit.run`.
  *
  * For pure computation, `in: "worker"` uses a worker thread, which starts faster but can crash your process. Neither a process
  * nor a worker is a sandbox.
@@ -163,7 +163,7 @@ export const tool = <
       ? []
       : [`memory: expected megabytes, at least 8, got ${show(memory)}`]),
     ...(rest.contract.effect !== "none" && rest.contract.commit === "marked"
-      ? ['contract: expected commit "atStart", got "marked": an isolated function cannot use the gate']
+      ? ['contract: expected commit "atStart", got "marked": an isolated function cannot use Commit.run']
       : []),
     ...Object.entries(env).flatMap(([name, value]) =>
       typeof (value as unknown) === "string" ? [] : [`env: expected text for ${show(name)}, got ${typeof value}`]

@@ -4,7 +4,8 @@
  * does not behave as its contract says, a check fails and says what to correct.
  *
  * The test sees only what `look` shows, and misses writes that come later than `settle` and mistakes that need two calls
- * at once. Nor can it watch the gate while a child run undoes something, or calls a tool without a gate.
+ * at once. Nor can it find a write outside `Commit.run` while a child run undoes something, or calls a tool that does not
+ * mark its commits.
  *
  * @category Test your tools and services
  * @since 0.1.0
@@ -134,7 +135,7 @@ type Requires<R, Provides, RW> = Exclude<Exclude<R, Provides> | RW, Scope.Scope>
  * | `success` | any | the tool succeeds in a fresh world. Otherwise, the other checks cannot run |
  * | `fresh` | any | each run starts with the same world. Otherwise, the other checks mean nothing |
  * | `reads` | `effect: "none"` | the tool changes nothing, wherever it is stopped |
- * | `gate` | `commit: "marked"` | the tool changes something only at its gate |
+ * | `gate` | `commit: "marked"` | the tool changes something only inside its commits |
  * | `truth` | any other effect | the report tells the truth about writes, after each stop |
  * | `failure` | errors that mean `"nothing"` | nothing has changed after these errors. `failures` says how to cause them |
  * | `repeat` | `repeat: "natural"` or `"keyed"` | two runs change no more than a single run does, even if the first was stopped |

@@ -17,7 +17,7 @@
  * | G2, Z16 | `drain` and `undo` start again, once recovery has probed and undone the orphans |
  * | G9 | the attempt that repeats an orphan uses the orphan's reservation. `wallClock` is no longer checked, because the journal does not say how much time was left |
  * | L18 | a child run stays open if its handler does not run again |
- * | Z15 | an orphan runs again only if its contract allows it, or its probe finds that it did not act. A tool that uses the gate runs again, but skips the effects that it has already committed (G10) |
+ * | Z15 | an orphan runs again only if its contract allows it, or its probe finds that it did not act. A tool that uses `Commit.run` runs again, but skips the effects that it has already committed (G10) |
  * | Z16 | an interrupted undo starts again. If an orphan has an `unknown` effect and is not safe to repeat, Toolscope may undo it, even outside an `atomic`. Toolscope undoes the orphan first, even if other calls acted after it |
  * | Z17 | Toolscope must undo such an orphan if its contract has a `compensate` function. If the restart interrupted an undo that a handler had passed to `Commit.run`, the effect may stay `unknown` |
  *
@@ -28,12 +28,12 @@
  *
  * In these cases the laws check only what is certain:
  *
- * - The order in which two effects passed the gate at the same time
+ * - The order in which two commits began at the same time
  * - Which run a record in the ledger belongs to, if several runs use the same `runId`
  * - When a call that waited for an answer has its permit again
  * - How much budget is still reserved when a run closes, if a call was left behind while its child run was open (G9)
  * - How a fan-out inside a handler ended, if the handler was left behind while the run was suspended
- * - Which state an effect without a gate should have, if a deployment changed `commit` or made the tool read-only after
+ * - Which state a write outside `Commit.run` should have, if a deployment changed `commit` or made the tool read-only after
  *   the call started (G6)
  * - Whether recovery may undo a call's effects, and in which order, after such a deployment, or after one that changed
  *   `repeat` (Z16)

@@ -26,9 +26,9 @@ import { appendFileSync, existsSync, readFileSync } from "node:fs"
  * - `aborted`: the handler ended because of a stop
  * - `cleaned`: the cleanup ended; `error` is set if it failed
  *
- * An effect at the gate (`Commit.run`), identified by its key:
+ * A commit (`Commit.run`), identified by its key:
  *
- * - `committing`: the effect has passed the gate and begins · `concluded`: it has ended · `cut`: it was interrupted before its own timeout
+ * - `committing`: the commit begins · `concluded`: it has ended · `cut`: it was interrupted before its own timeout
  *
  * The undo of an effect, under the same key:
  *

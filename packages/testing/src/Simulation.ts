@@ -302,7 +302,7 @@ export interface Summary {
   readonly calls: number
   readonly attempts: number
   readonly events: number
-  /** Effects that happened or may have happened, effects that the gate refused after a stop, and undos. */
+  /** Effects that happened or may have happened, commits that were refused after a stop, and undos. */
   readonly effects: number
   readonly refused: number
   readonly undos: number

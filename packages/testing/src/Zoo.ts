@@ -50,7 +50,7 @@ import * as undoAndProbe from "./internal/zoo/undo.ts"
  * | `flood` | answers with `items` texts (default 10,000) |
  * | `never` | hangs |
  * | `commit` | changes something: it records that in the ledger |
- * | `gate` | runs the step `does` at the gate. Default: `commit`. `timeout` limits it |
+ * | `gate` | runs the step `does` inside `Commit.run`. Default: `commit`. `timeout` limits it |
  * | `ask` | asks a person for a number: `times` questions at once, each with the time limit `expires`. After a denial the tool continues, or ends if `must` is `true` |
  * | `beside` | runs the steps `does` and `next` in parallel |
  * | `detach` | starts the step `does`, or a commit after `for`, and does not wait for it |

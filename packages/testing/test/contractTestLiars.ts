@@ -54,7 +54,7 @@ export const liars: { readonly [name: string]: Liar } = {
         )
       ),
     fails: ["gate"],
-    seen: /before it reached its gate, the world changed from \[\] to \[ 'early' \]/,
+    seen: /before its first commit, the world changed from \[\] to \[ 'early' \]/,
     todo: /declare commit "atStart", or make this change inside Commit.run/
   },
   "claims to mark its commits, but writes after its gate": {
@@ -67,13 +67,13 @@ export const liars: { readonly [name: string]: Liar } = {
         )
       ),
     fails: ["gate"],
-    seen: /after it had passed its gate, the world changed from \[ 'contract-test' \] to \[ 'contract-test', 'more' \]/,
+    seen: /after one of its commits, the world changed from \[ 'contract-test' \] to \[ 'contract-test', 'more' \]/,
     todo: /inside Commit.run/
   },
   "claims to mark its commits, but has no gate": {
     tool: (bank) => effect(acting({ commit: "marked" }), bank.pay()),
     fails: ["gate"],
-    seen: /without a stop, before it reached its gate/,
+    seen: /without a stop, before its first commit/,
     todo: /declare commit "atStart"/
   },
   "claims to mark its commits, but writes when it is stopped": {
@@ -86,7 +86,7 @@ export const liars: { readonly [name: string]: Liar } = {
         )
       ),
     fails: ["gate"],
-    seen: /stopped 10 ms after its start.*, no effect had passed the gate, but the world changed from \[\] to \[ 'refund' \]/,
+    seen: /stopped 10 ms after its start.*, no commit had begun, but the world changed from \[\] to \[ 'refund' \]/,
     todo: /inside Commit.run/
   },
   "claims to mark its commits, but writes before it fails": {
@@ -97,7 +97,7 @@ export const liars: { readonly [name: string]: Liar } = {
       ),
     options: closed,
     fails: ["gate"],
-    seen: /when it failed with Closed, before it reached its gate, the world changed from \[\] to \[ 'fee' \]/,
+    seen: /when it failed with Closed, before its first commit, the world changed from \[\] to \[ 'fee' \]/,
     todo: /inside Commit.run/
   },
   "has a probe that denies its second change": {

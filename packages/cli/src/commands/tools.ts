@@ -160,7 +160,7 @@ const stopMeans = ({ contract, drives }: Tool.Any, source: string): string => {
   const how = source === "MCP server" ? howServers(contract) : howOthers(contract, drives)
   if (contract.effect === "none") return `${how}; the tool only reads`
   return contract.commit === "marked"
-    ? `${how}; the report says what passed the gate`
+    ? `${how}; the report lists each commit that has begun`
     : `${how}; without an answer, the outcome is Unknown`
 }
 
@@ -177,7 +177,7 @@ const howOthers = (contract: Contract.Contract, drives: Tool.Any["drives"]): str
   if (contract.effect === "none") return "interrupts the tool anywhere"
   if (contract.interruption === "never") return "tells the tool, and waits for it"
   return contract.commit === "marked" && contract.interruption === "beforeCommit"
-    ? "interrupts the tool before its gate, and waits for it afterwards"
+    ? "interrupts the tool before its first commit, and waits for it afterwards"
     : "interrupts the tool anywhere"
 }
 

@@ -103,7 +103,7 @@ describe("a second signal", () => {
       ...["call", "tool", "state"],
       ...["/a", "stubborn", "may have acted"],
       ...["/b", "deafReading", "only reads"],
-      ...["/c", "deafBeforeGate", "had not reached its gate"],
+      ...["/c", "deafBeforeGate", "had not reached its commit"],
       ...["/d", "hangsAtGate", "may have acted"]
     ])
     const report = reportOf(done)

@@ -39,11 +39,11 @@ const marked = (interruption: Contract.Acting["interruption"]) => acting({ commi
 /** The contracts to which each column applies. */
 const contracts: Record<string, ReadonlyArray<Contract.Contract>> = {
   "reads only": [Contract.readOnly],
-  "no gate": [acting({})],
-  "no gate, undone": [acting({ compensate: undo })],
-  gate: [marked("beforeCommit"), marked("never")],
-  "gate, undone": [acting({ commit: "marked", compensate: undo })],
-  "gate, `anywhere`": [marked("anywhere")]
+  unmarked: [acting({})],
+  "unmarked, undone": [acting({ compensate: undo })],
+  marked: [marked("beforeCommit"), marked("never")],
+  "marked, undone": [acting({ commit: "marked", compensate: undo })],
+  "marked, `anywhere`": [marked("anywhere")]
 }
 
 /** A handler for each moment of the stop, which comes at 50 ms. `commit` does nothing for tools without a gate. */
@@ -51,18 +51,18 @@ type Handler = (commit: (millis: number) => Effect.Effect<void>) => Effect.Effec
 const answer = Effect.succeed("done")
 const moments: Record<string, { readonly does: Handler; readonly waits?: true; readonly retries?: true }> = {
   "waits for a permit": { does: () => answer, waits: true },
-  "runs, before any gate": {
+  "runs, before any commit": {
     does: (commit) => Effect.andThen(Effect.sleep(100), Effect.andThen(commit(0), answer))
   },
-  "runs, inside its gate": { does: (commit) => Effect.andThen(commit(100), answer) },
-  "runs, after its gate": {
+  "runs, inside its commit": { does: (commit) => Effect.andThen(commit(100), answer) },
+  "runs, after its commit": {
     does: (commit) => Effect.andThen(commit(0), Effect.andThen(Effect.sleep(100), answer))
   },
   "waits between two attempts": { does: (commit) => Effect.andThen(commit(0), Effect.fail("again")), retries: true },
-  "ignores the stop, before any gate": {
+  "ignores the stop, before any commit": {
     does: (commit) => Effect.uninterruptible(Effect.andThen(Effect.sleep(9_000), Effect.andThen(commit(0), answer)))
   },
-  "ignores the stop, inside its gate": { does: (commit) => Effect.andThen(commit(9_000), answer) }
+  "ignores the stop, inside its commit": { does: (commit) => Effect.andThen(commit(9_000), answer) }
 }
 
 const answersAt = (millis: number) => Plan.effect(Effect.delay(Effect.succeed("ok"), millis), Contract.readOnly)

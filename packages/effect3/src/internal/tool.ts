@@ -15,13 +15,13 @@ import { spanOf } from "./fanouts.ts"
 import { checkIdentity } from "./identity.ts"
 
 /**
- * The second argument of a handler: the context of a promise tool, with a gate for Effects.
+ * The second argument of a handler: the context of a promise tool, with a `commit` for Effects.
  *
  * @since 0.1.0
  */
 export interface HandlerContext extends Omit<Promised.ExecuteContext, "commit" | "signal"> {
   /**
-   * The gate, for tools whose contract says `commit: "marked"`. Runs `effect`, the part of the handler that changes the world, and gives it
+   * Makes a commit, for tools whose contract says `commit: "marked"`. Runs `effect`, the part of the handler that changes the world, and gives it
    * its idempotency key. Nothing interrupts it. After a stop, `effect` does not run, and the handler is interrupted here.
    */
   readonly commit: <A, E, R>(
@@ -52,7 +52,7 @@ export interface HandlerOptions<Name extends string, P extends Promised.AnySchem
  * Makes a tool from a function that returns an Effect of version 3. The tool uses the services of the Effect that makes it, so make it in
  * the layer of your service.
  *
- * A stop interrupts the handler as its contract allows; by default, not once it has passed the gate. We then wait for its finalizers until
+ * A stop interrupts the handler as its contract allows; by default, not once its first `commit` has begun. We then wait for its finalizers until
  * the bound (`drain`). A typed error fails the call, and `failure` in the contract can name its `_tag`. Defects fail the call as well.
  * `compensate` may return an Effect.
  *

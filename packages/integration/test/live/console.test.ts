@@ -230,7 +230,7 @@ describe("sessions", () => {
       expect(told).not.toContain("4242")
     }
     expect(text).toMatch(/^inbox entry \w+ in session chat-1042: refund/m)
-    expect(html).toMatch(/<h1>.*?pill doubt">1 loose end/)
+    expect(html).toMatch(/<h1>.*?pill doubt">1 inbox entry/)
   })
 
   it("filters the list", async () => {

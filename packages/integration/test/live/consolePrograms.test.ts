@@ -102,7 +102,7 @@ describe.each([1280, 390])("at a width of %i", { timeout: 120_000 }, (width) => 
     const page = await open(`${site}#session=lost`)
     await page.getByText("Stop this job").click()
     await press(page, "Stop it for good")
-    await page.locator("h1", { hasText: "Stopped, with 1 loose end" }).waitFor()
+    await page.locator("h1", { hasText: "Stopped, with 1 inbox entry" }).waitFor()
     await sees(page, /by Ada, at .* GMT\+9/)
     await page.locator(".call summary").click()
     await look(page, "stopped")

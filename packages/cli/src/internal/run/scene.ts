@@ -248,7 +248,7 @@ const stateOf = (call: CallScene, contract: Contract.Data): string | undefined =
     if (contract.effect === "none") return "only reads"
     if (contract.commit !== "marked" || states.includes("intended")) return "may have acted"
     if (states.includes("committed")) return "has acted"
-    return states.length === 0 ? "had not reached its gate" : "may have acted"
+    return states.length === 0 ? "had not reached its commit" : "may have acted"
   }
   if (call.settled !== undefined || call.result === undefined) return undefined
   return effectsOf(call, contract).some(({ state }) => state === "committed" || state === "unknown")

@@ -18,9 +18,9 @@ export const isFound = (answer: unknown): answer is Found<unknown> => hasPropert
 /** The answer of a probe whose tool returns `A`. Without such a type, a probe returns only a boolean. */
 export type ProbeResult<A> = boolean | ([A] extends [never] ? never : Found<A>)
 
-/** The clause that explains why a tool with a gate cannot use `Contract.found`, and what to do. */
+/** The clause that explains why a tool that marks its commits cannot use `Contract.found`, and what to do. */
 export const gateRefusesFoundAdvice =
-  'with commit "marked", a probe answers for one commit and not for the call: return true, or remove the gate'
+  'with commit "marked", a probe answers for one commit and not for the call: return true, or remove Commit.run and that setting'
 
 /** The outcomes whose value a probe has supplied in this process. An adapter has no output of its framework for these. */
 export const foundOutcomes: Attachment<object, true> = makeAttachment()

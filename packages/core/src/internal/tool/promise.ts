@@ -34,7 +34,7 @@ export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "r
    */
   readonly signal: AbortSignal
   /**
-   * The gate, for a contract with `commit: "marked"`; see `Commit.run`. After a stop, the effect does not start, and
+   * Makes a commit, as `Commit.run` does, for a contract with `commit: "marked"`. After a stop, the effect does not start, and
    * the promise rejects with the reason of the stop. To run a fan-out inside the effect, use the effect's `services`
    * argument, not the handler's. Otherwise a replay, which skips the effect, could give that fan-out's result to a
    * later one.

@@ -39,8 +39,8 @@ export interface CommitOptions<A, RUndo = never, RProbe = never> {
   /**
    * Undoes this effect, by its key. Must also work if nothing had happened. Default: the `compensate` of the contract.
    *
-   * The undo gets the handler's services, including an SQL transaction around the gate, which may have ended by then. If
-   * you cannot move the transaction inside the gate, detach the undo with
+   * The undo gets the handler's services, including an SQL transaction around `Commit.run`, which may have ended by then. If
+   * you cannot move the transaction inside the commit, detach the undo with
    * `Effect.updateContext(undo, Context.omit(sql.transactionService))`. A detached undo cannot see uncommitted rows, so
    * do this only if it never runs while the transaction is open.
    */

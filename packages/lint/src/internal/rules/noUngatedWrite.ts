@@ -50,7 +50,7 @@ export const noUngatedWrite: Rule = {
         if (field("commit") !== "marked") return []
         return writes.map(({ call, what }) => ({
           node: call,
-          message: `This change (${what}) is outside the gate, so a stopped call is reported as Cancelled although it changed something. Put it inside \`Commit.run\` or \`commit\`.`
+          message: `This change (${what}) is outside a commit, so a stopped call is reported as Cancelled although it changed something. Put it inside \`Commit.run\` or \`commit\`.`
         }))
       }
       return writes

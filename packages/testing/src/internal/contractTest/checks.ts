@@ -36,7 +36,7 @@ const definitions = {
     judge: effects.reads
   },
   gate: {
-    means: "The tool changes something only at its gate.",
+    means: "The tool changes something only inside its commits.",
     appliesTo: (contract) => hasSideEffects(contract) && contract.commit === "marked",
     judge: effects.gate
   },

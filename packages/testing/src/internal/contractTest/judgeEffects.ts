@@ -91,12 +91,12 @@ export const gate = (evidence: Evidence): Judgement => {
   ].find((seen) => seen !== undefined)
   if (writeOutsideGate !== undefined) return failed(1, gateContradiction(writeOutsideGate))
   if (!undisturbed.result.hasPassedGate && !didChange(undisturbed)) {
-    return notTried("the tool did not reach its gate: pass params with which it commits")
+    return notTried("the tool did not reach a commit: pass params with which it commits")
   }
   return judgeEach(undisturbedAndStoppedRuns(evidence), (run) =>
     !run.result.hasPassedGate && didChange(run)
       ? gateContradiction(
-          `${describeStop(run.result.moment)}, no effect had passed the gate, but ${describeChange(run.before, run.after)}`
+          `${describeStop(run.result.moment)}, no commit had begun, but ${describeChange(run.before, run.after)}`
         )
       : undefined
   )
@@ -105,7 +105,7 @@ export const gate = (evidence: Evidence): Judgement => {
 /** Describes a write outside the gate. Returns `undefined` if there is none. */
 const findWriteOutsideGate = (when: string, { after, before, result }: ObservedRun): string | undefined => {
   let worldState = before
-  let phaseText = "before it reached its gate"
+  let phaseText = "before its first commit"
   let mustBeUnchanged = !result.excusedIntervals[0]
   for (const [i, snapshot] of result.snapshots.entries()) {
     const hasChangedOutsideGate =
@@ -116,7 +116,7 @@ const findWriteOutsideGate = (when: string, { after, before, result }: ObservedR
     if (hasChangedOutsideGate) return `${when}, ${phaseText}, ${describeChange(worldState, snapshot.worldState)}`
     worldState = snapshot.worldState
     mustBeUnchanged = snapshot.at === "committed" && snapshot.isAloneAtGate && !result.excusedIntervals[i + 1]
-    phaseText = "after it had passed its gate"
+    phaseText = "after one of its commits"
   }
   return mustBeUnchanged && !Equal.equals(worldState, after)
     ? `${when}, ${phaseText}, ${describeChange(worldState, after)}`

@@ -25,7 +25,7 @@ export interface Result {
     readonly tried: number
     /** The stopped runs after which the world had changed. */
     readonly acted: number
-    /** With a gate: the runs that were stopped before it, during an effect, and after it. */
+    /** With `commit: "marked"`: the runs that were stopped before a commit, during one, and after one. */
     readonly gate?: { readonly before: number; readonly inside: number; readonly after: number }
     /** True if we stopped testing because the tool was left behind again and again. */
     readonly gaveUp: boolean
@@ -126,7 +126,7 @@ export const show = ({ checks, contract, millis, notes, stops, tool }: Result): 
   const stopsText =
     stops.gate === undefined
       ? `${stops.acted} after a change`
-      : `${stops.gate.before} before its gate, ${stops.gate.inside} in it, ${stops.gate.after} after it`
+      : `${stops.gate.before} before a commit, ${stops.gate.inside} in one, ${stops.gate.after} after one`
   const stopLatency = millis.stopped
   return [
     `${tool}: ${formatContract(contract)}`,

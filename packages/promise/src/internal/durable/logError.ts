@@ -10,7 +10,7 @@ import { ReasonError } from "../reasonError.ts"
  * | `_tag` | means | what to do |
  * | --- | --- | --- |
  * | `Diverged` | the job asks for something else than the log has | run each session with the code that began it |
- * | `Stopped` | somebody has stopped the job with `stopJob` or the command, and it has run its undos | use a new id for new work |
+ * | `Stopped` | somebody has stopped the job with `stopJob` or the command, and it has run its undos | use a new id for new work. That job repeats the writes that the stop has not undone |
  * | `NotRetried` | `retryJob` has changed nothing, because the job has not failed, or a retry could repeat a change | do what `why` says |
  * | `Replaced` | another process has taken the session over | nothing: the other process continues |
  * | `Unavailable` | the log cannot be read or written | repair it, and run the session again |

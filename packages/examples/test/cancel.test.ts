@@ -55,7 +55,7 @@ describe("the cancellation demo", () => {
       order: "Failed: no answer within 400 ms, left behind",
       book: "Cancelled, effect compensated"
     })
-    assert.deepStrictEqual(happened(ours, "order"), ["refused at the gate"])
+    assert.deepStrictEqual(happened(ours, "order"), ["commit refused"])
     assert.deepStrictEqual(happened(ours, "book"), ["room booked", "room freed"])
     assert.deepStrictEqual(ours.late, ["e-mail sent"])
     assert.deepStrictEqual([ours.unannounced, ours.unaccounted], [[], []])

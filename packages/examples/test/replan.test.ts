@@ -41,7 +41,7 @@ describe("the replan demo", () => {
     assert.deepStrictEqual(happened(ours), [
       "old: the rate arrives: it is 120, not 100",
       "old: message: 100",
-      "old: refused at the gate: price list: 100",
+      "old: commit refused: price list: 100",
       "new: price list: 120"
     ])
     assert.deepStrictEqual(ours.late, [])
@@ -62,7 +62,7 @@ describe("the replan demo", () => {
       assert.strictEqual(line, line.trimEnd())
     }
     assert.match(text.stdout, /^ {2}\d\.\d s {2}old {3}price list: 100 +after the new one$/m)
-    assert.match(text.stdout, /^ {2}\d\.\d s {2}old {3}refused at the gate: price list: 100$/m)
+    assert.match(text.stdout, /^ {2}\d\.\d s {2}old {3}commit refused: price list: 100$/m)
     assert.match(text.stdout, /^ {2}in the end the price list says 120$/m)
   })
 })

@@ -104,7 +104,7 @@ export const order = (world: World, gate: Gate): Promise<void> =>
           world.write("order", "effect", "order placed")
         })
       } catch (reason) {
-        world.write("order", "note", "refused at the gate")
+        world.write("order", "note", "commit refused")
         throw reason
       }
     })()

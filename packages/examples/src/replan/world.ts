@@ -73,7 +73,7 @@ export const publish = (world: World, plan: Plan, price: number, gate: Gate): Pr
           world.write(plan, "write", `price list: ${price}`)
         })
       } catch (reason) {
-        world.write(plan, "note", `refused at the gate: price list: ${price}`)
+        world.write(plan, "note", `commit refused: price list: ${price}`)
         throw reason
       }
     })()

@@ -275,7 +275,7 @@ const isGateRecord = ({ what }: Record): boolean => what === "committing" || wha
 export const toolsKeepContracts = law(
   "C1",
   "Tools keep their contracts",
-  "By the ledger: a read-only tool never commits. A tool that marks its commits commits only at the gate. A tool has not committed if it fails with an error that means `nothing`. A probe tells the truth.",
+  "By the ledger: a read-only tool never commits. A tool that marks its commits commits only inside `Commit.run`. A tool has not committed if it fails with an error that means `nothing`. A probe tells the truth.",
   (run, complain) => {
     for (const call of run.index.calls) {
       const commits = call.attempts.flatMap(({ records }) => records).filter(({ what }) => what === "committed")
@@ -290,7 +290,7 @@ export const toolsKeepContracts = law(
         if (marksCommits(attempt)) {
           const outside = commitsOutsideGate(attempt.records)
           if (outside.length > 0)
-            complain(`${call.id} marks its commits, but committed outside the gate`, attempt.started, outside)
+            complain(`${call.id} marks its commits, but committed outside Commit.run`, attempt.started, outside)
           continue
         }
         const [end] = attempt.ended
@@ -370,7 +370,7 @@ export const repeatedOnlyIfAllowed = law(
             )
           : asked.find(({ key }, i) => key !== longestGateSequence[i]?.key || (i === 0 && key !== started[0]?.key))
         if (eventWithOtherKey !== undefined)
-          complain(`attempt ${number} of ${call.id} reached the gate under another key`, [
+          complain(`attempt ${number} of ${call.id} reached Commit.run under another key`, [
             ...started,
             ...longestGateSequence,
             eventWithOtherKey

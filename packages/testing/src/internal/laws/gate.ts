@@ -27,7 +27,7 @@ const stopBefore = (run: Run, call: CallTrace, attempt: number, event: Event): E
 export const nothingAfterAStop = law(
   "Z11",
   "Nothing passes after a stop",
-  "The gate refuses every effect whose attempt was asked to stop or was left behind. By the ledger: no effect starts after its attempt was told to stop or has ended.",
+  "`Commit.run` refuses every effect whose attempt was asked to stop or was left behind. By the ledger: no effect starts after its attempt was told to stop or has ended.",
   (run, complain) => {
     for (const call of run.index.calls) {
       for (const { key, passages } of call.effects) {
@@ -41,7 +41,7 @@ export const nothingAfterAStop = law(
           const stop =
             stopBefore(run, call, attempt, intended) ?? leftBehind.find((event) => isBefore(run, event, intended))
           if (stop !== undefined)
-            complain(`attempt ${attempt} of ${call.id} passed the gate (${key}) after its stop`, [
+            complain(`attempt ${attempt} of ${call.id} began a commit (${key}) after its stop`, [
               stop,
               intended,
               gateResult
@@ -57,7 +57,7 @@ const checkCommitStarts = (run: Run, call: CallTrace, attempt: AttemptTrace, com
   const endEvent = attempt.ended[0] ?? attempt.leftBehind[0]
   for (const record of attempt.records) {
     if (record.what !== "committing") continue
-    const messagePrefix = `attempt ${attempt.number} of ${call.id} started an effect at the gate (${record.key})`
+    const messagePrefix = `attempt ${attempt.number} of ${call.id} started an effect in Commit.run (${record.key})`
     if (record.stopped === true)
       complain(`${messagePrefix} after it had been told to stop`, [...attempt.stops, ...attempt.delivered], [record])
     if (endEvent !== undefined && record.at > endEvent.time + run.tolerance)
@@ -85,8 +85,8 @@ const passagesOf = (call: CallTrace, attempt: number, key: string | undefined): 
 
 export const runsToItsEnd = law(
   "L4",
-  "Effects at the gate run to their end",
-  "Every effect that reaches the gate becomes refused, committed or unknown, once, before its attempt ends. By the ledger: no effect is interrupted there, and its attempt waits for it.",
+  "Commits run to their end",
+  "Every effect that reaches `Commit.run` becomes refused, committed or unknown, once, before its attempt ends. By the ledger: no effect is interrupted there, and its attempt waits for it.",
   (run, complain) => {
     for (const call of run.index.calls) {
       for (const effect of call.effects) {
@@ -118,7 +118,7 @@ const checkOneResultPerPassage = (
     if (gateResult === undefined) {
       const hasEnded = end !== undefined || run.index.closed !== undefined
       if (hasEnded && leftBehind.length === 0)
-        complain(`${key} reached the gate, but the journal does not say what happened to it`, [intended, end])
+        complain(`${key} reached Commit.run, but the journal does not say what happened to it`, [intended, end])
       continue
     }
     // an effect that nobody waited for may be refused later
@@ -138,7 +138,7 @@ const checkOneResultPerPassage = (
       attemptEvents.filter(({ type }) => type === "effect.refused")
     ].find(({ length }) => length > 1)
     if (duplicates !== undefined)
-      complain(`attempt ${number} of ${call.id} reached the gate twice under ${key}`, duplicates)
+      complain(`attempt ${number} of ${call.id} reached Commit.run twice under ${key}`, duplicates)
   }
 }
 
@@ -170,7 +170,7 @@ const checkResultsHaveIntents = ({ events, key, passages }: EffectTrace, complai
     if (!isGateResult || passages.some(({ fates }) => fates.includes(event))) continue
     // a violation of the contract is found before there is an intent
     if (event.type === "effect.refused" && event.reason === "contract") continue
-    complain(`${key} has a result, but never reached the gate`, [event])
+    complain(`${key} has a result, but never reached Commit.run`, [event])
   }
 }
 
@@ -193,7 +193,7 @@ const checkOnlyMarkedToolsReachGate = (call: CallTrace, { passages }: EffectTrac
     .filter(({ attempt }) => !marksCommits(call.attempts.find(({ number }) => number === attempt)!))
     .map(({ intended }) => intended)
   if (unexpectedIntents.length > 0)
-    complain(`${call.id} does not mark its commits, but reached the gate`, unexpectedIntents)
+    complain(`${call.id} does not mark its commits, but reached Commit.run`, unexpectedIntents)
 }
 
 /** Each arrival at the gate and each attempt is probed at most once, and the state of the effect follows from the answer. */
@@ -237,7 +237,7 @@ const checkCommitsConclude = (call: CallTrace, attempt: AttemptTrace, complain: 
   const interruptedCommits = records.filter(({ what }) => what === "cut")
   if (interruptedCommits.length > 0)
     complain(
-      `an effect of attempt ${number} of ${call.id} was interrupted at the gate`,
+      `an effect of attempt ${number} of ${call.id} was interrupted inside Commit.run`,
       attempt.delivered,
       interruptedCommits
     )
@@ -248,5 +248,5 @@ const checkCommitsConclude = (call: CallTrace, attempt: AttemptTrace, complain: 
       !records.slice(i).some((later) => later.key === key && (later.what === "concluded" || later.what === "cut"))
   )
   if (unfinishedCommits.length > 0)
-    complain(`attempt ${number} of ${call.id} had ended, but its effect at the gate had not`, ended, unfinishedCommits)
+    complain(`attempt ${number} of ${call.id} had ended, but its commit had not`, ended, unfinishedCommits)
 }

@@ -300,7 +300,7 @@ const checkResumes = (run: Run, call: CallTrace, complain: Complain): void => {
       const mustNotReachGate = mayNeedRepetition ? mustNotBeRepeated(nextAttempt) : state === "committed"
       const repeatedIntent = intentOf(nextAttempt, key)
       if (mustNotReachGate && repeatedIntent !== undefined)
-        complain(`${key} was ${state} before the resume, but reached the gate again`, [
+        complain(`${key} was ${state} before the resume, but reached Commit.run again`, [
           ...earlierEvents,
           resumed,
           repeatedIntent

@@ -47,7 +47,7 @@ describe("a request with another input", () => {
       yield* Effect.flip(Checkout.run("order", ada))
       yield* approve("order")
       yield* assertRefused(Checkout.run("order", bob))
-      yield* assertRefused(Checkout.start("order", bob))
+      yield* assertRefused(Checkout.start("order", bob), "Use a new id only for new work")
       assert.strictEqual(yield* Checkout.run("order", { cents: 500, user: "Ada" }), "paid 500")
       yield* assertRefused(Checkout.run("order", bob))
       assert.deepStrictEqual(payers, ["Ada"])

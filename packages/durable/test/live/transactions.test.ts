@@ -41,7 +41,11 @@ describe("an SQL transaction", () => {
   const unseen = /^0 rows.*whose rollback the log would not see.*inside one handler/s
   const works = /^1 rows$/
   const cases: Record<string, readonly [...Parameters<typeof outcome>, RegExp]> = {
-    "around a durable program is refused": ["shop.db", inTransaction(stored(Fanout.call(Save))), unseen],
+    "around a durable program is refused": [
+      "shop.db",
+      inTransaction(stored(Fanout.call(Save))),
+      /^0 rows.*whose rollback the log would not see: call it after withTransaction has returned.*inside one handler/s
+    ],
     "around a write of a program is refused": ["log.db", stored(save), unseen],
     "around a write of a tool made of tools is refused": [
       "log.db",

@@ -71,6 +71,22 @@ export interface Fault extends Format.Fault {
  * if (error._tag === "PlanError") console.log(error.faults[0]?.message) // => quorum must be between 1 and 2, got 3
  * ```
  *
+ * ## Rare faults
+ *
+ * The manual's `errors.md` lists the common faults. These are the others:
+ *
+ * | message | what to do |
+ * | --- | --- |
+ * | **BadContract** `the contract of "pay" contradicts itself …` | `compensate: "atCommit"` needs `Commit.run` and `commit: "marked"` |
+ * | **BadId** `id "1" looks like an integer …` | Rename the child, or pass an array |
+ * | **DuplicateId** `two siblings have the id "a": rename one` | Rename one |
+ * | **BadCost** `cost of "ask": …` | Correct the `cost` of the tool |
+ * | **BadVersion** `unsupported plan format version 2 …` | Write `"toolscope": 1`, or update Toolscope |
+ * | **BadJson** `line 1, column 2: unexpected …` | Correct it at the position that the message names |
+ * | **Unsupported** `an inline Effect is code …` | A plan document holds only data, so make a tool from the Effect |
+ * | **Empty** `firstSuccess needs at least one child` | Add a child |
+ * | **DuplicateTool** `two tools are named "pay" …` | Rename one |
+ *
  * @category Errors
  * @since 0.1.0
  */

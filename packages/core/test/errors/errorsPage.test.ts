@@ -1,5 +1,6 @@
 /**
- * Readers find an error in docs/errors.md by its message. So the page must list every kind of error, with its real words.
+ * Readers find an error in docs/errors.md by its message. So the page, or the docstring to which it sends them, must list
+ * every kind of error, with its real words.
  */
 import { assert, describe, it } from "@effect/vitest"
 import {
@@ -24,15 +25,18 @@ interface Row {
   readonly message: string
 }
 
-/** The rows of a section that begin with a tag and a message: | **Busy** `s.1 is running …` | */
-const rowsOf = (section: string): ReadonlyArray<Row> => {
-  const [, after] = page.split(`\n## ${section}\n`)
-  assert(after !== undefined, `docs/errors.md has the section ${section}`)
-  return [...after.split("\n## ")[0]!.matchAll(/^\| \*\*(\w+)\*\* `([^`]+)`/gm)].map(([, tag, message]) => ({
-    tag: tag!,
-    message: message!
-  }))
+/** The text of a section, and that of the core's `module`, to which the section must link. */
+const textOf = (section: string, module?: string): string => {
+  const text = page.split(`\n## ${section}\n`)[1]?.split("\n## ")[0]
+  assert(text !== undefined, `docs/errors.md has the section ${section}`)
+  if (module === undefined) return text
+  assert.include(text, `(../packages/core/src/${module}.ts)`)
+  return text + readFileSync(new URL(`../../src/${module}.ts`, import.meta.url), "utf8").replaceAll(/^ \* /gm, "")
 }
+
+/** The rows that begin with a tag and a message: | **Busy** `s.1 is running …` | */
+const rowsOf = (text: string): ReadonlyArray<Row> =>
+  [...text.matchAll(/^\| \*\*(\w+)\*\* `([^`]+)`/gm)].map(([, tag, message]) => ({ tag: tag!, message: message! }))
 
 /** `…` stands for any text. */
 const quotes = (message: string, quoted: string): boolean => {
@@ -45,8 +49,8 @@ const quotes = (message: string, quoted: string): boolean => {
   })
 }
 
-const check = (section: string, real: ReadonlyArray<Row>): void => {
-  const rows = rowsOf(section)
+const check = (text: string, real: ReadonlyArray<Row>): void => {
+  const rows = rowsOf(text)
   const wrong = rows.flatMap(({ message, tag }) => {
     const messages = real.filter((row) => row.tag === tag).map((row) => row.message)
     return messages.some((it) => quotes(it, message)) ? [] : [{ tag, page: message, toolscope: messages }]
@@ -134,7 +138,7 @@ describe("docs/errors.md", () => {
       const errors = yield* Effect.forEach(refused, (self) => Effect.flip(self))
       const faults = errors.flatMap((error) => (error as PlanError.PlanError).faults)
       check(
-        "The plan was refused",
+        textOf("The plan was refused", "PlanError"),
         faults.map(({ _tag, message }) => ({ tag: _tag, message }))
       )
     })
@@ -161,7 +165,7 @@ describe("docs/errors.md", () => {
       NotReached: new CallError.NotReached({ why: "the circuit pay is open" }),
       InnerFailed: new CallError.InnerFailed({ why: "pay: 503" })
     }
-    check("A call failed", messagesOf(reasons))
+    check(textOf("A call failed"), messagesOf(reasons))
   })
 
   it("lists every reason why a session refuses a plan", () => {
@@ -180,7 +184,7 @@ describe("docs/errors.md", () => {
       LoopDetected: new SessionError.LoopDetected({ calls: [{ id: "/", tool: "search", times: 3, error: "503" }] }),
       BudgetExceeded: new SessionError.BudgetExceeded({ name: "cohorts", limit: 6, used: 6, asked: 1 })
     }
-    check("The session refused the plan", messagesOf(reasons))
+    check(textOf("The session refused the plan", "SessionError"), messagesOf(reasons))
   })
 
   it("lists every reason why a stored program cannot continue", () => {
@@ -198,6 +202,6 @@ describe("docs/errors.md", () => {
       Refused: new Log.Refused({ session: "7", why: "it has no answer to give again" })
     }
     const { message } = new SessionError.Suspended({ session: "order-7", questions: [], signals: ["shipped"] })
-    check("The program cannot continue", [...messagesOf(reasons), { tag: "Suspended", message }])
+    check(textOf("The program cannot continue"), [...messagesOf(reasons), { tag: "Suspended", message }])
   })
 })

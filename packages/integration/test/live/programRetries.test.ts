@@ -118,3 +118,38 @@ it.live.each(providers.filter((provider) => provider !== "openRouter"))(
       assert.strictEqual(requests, 2)
     })
 )
+
+const output = Schema.Struct({ carrier: Schema.String })
+
+it.live("a model that has used up its outputRetries is no outage, so the job's code can do without it", () =>
+  Effect.gen(function* () {
+    const model = ScriptedModel.make(["rail", "by rail"])
+    const choose = Agent.make("buyer", { output, outputRetries: 1, languageModel: model.layer }).run("Choose")
+    const carrier = yield* runAsProgram(
+      Effect.match(choose, { onSuccess: ({ carrier }) => carrier, onFailure: () => "road" })
+    )
+    assert.deepStrictEqual([carrier, model.prompts().length], ["road", 2])
+  })
+)
+
+it.live.each(["outputRetries", "maxTurns"])(
+  "a job whose model has used up its %s alerts at once, and continues with more",
+  (option) =>
+    Effect.gen(function* () {
+      const alerts = yield* Queue.unbounded<Inbox.Entry>()
+      const model = ScriptedModel.make(["rail", "by rail", '{"carrier":"rail"}'])
+      let limit = option === "maxTurns" ? 2 : 1
+      const Choose = Program.make("Choose", { input: Schema.String, success: output })
+      const live = Choose.layer(
+        (text) => Effect.orDie(Agent.make("buyer", { output, [option]: limit, languageModel: model.layer }).run(text)),
+        { inbox: { onPerson: (entry) => Queue.offer(alerts, entry) } }
+      )
+      yield* Effect.gen(function* () {
+        yield* Effect.exit(Choose.run("job", "Choose"))
+        assert.strictEqual((yield* Choose.status("job"))?._tag, "AwaitsOperator")
+        yield* Queue.take(alerts)
+        limit++
+        assert.deepStrictEqual([yield* Choose.run("job", "Choose"), model.prompts().length], [{ carrier: "rail" }, 3])
+      }).pipe(Effect.provide(Layer.provideMerge(live, Runner.sqlite(":memory:"))))
+    })
+)

@@ -23,17 +23,21 @@ const Input = Schema.Struct({ order: Schema.Int, user: Schema.String, card: Sche
 const Checkout = Program.make("Checkout", { input: Input, failure: Schema.String, key: ({ order }) => order })
 const Shipped = Signal.make("shipped", Schema.Null)
 
-/** The id of a job says what it does. The bank answers each order with its `statuses`, and then pays. */
-const startShop = async (statuses: Record<number, Array<number>>) => {
+/**
+ * The id of a job says what it does. The bank answers each order with its `statuses`, and then pays. With each of those
+ * answers, it asks for the order's pause in `pausesMillis`.
+ */
+const startShop = async (statuses: Record<number, Array<number>>, pausesMillis: Record<number, number> = {}) => {
   const [file, paid] = [join(folder, `${crypto.randomUUID()}.db`), [] as Array<number>]
   const Pay = Tool.make("pay", {
     contract: Contract.once(["order"], { landsWithin: 50, isAnswer: Contract.isPlainRefusal }),
     parameters: Schema.Struct({ order: Schema.Int, quantity: Schema.Int }),
     success: Schema.Struct({ receipt: Schema.String }),
-    failure: Schema.Struct({ status: Schema.Int }),
+    failure: Schema.Struct({ status: Schema.Int, retryAfterMillis: Schema.optional(Schema.Int) }),
     handler: ({ order }) => {
       const status = statuses[order]?.shift()
-      return status === undefined ? Effect.succeed({ receipt: `r${paid.push(order)}` }) : Effect.fail({ status })
+      if (status === undefined) return Effect.succeed({ receipt: `r${paid.push(order)}` })
+      return Effect.fail(order in pausesMillis ? { status, retryAfterMillis: pausesMillis[order] } : { status })
     }
   })
   const checkout = Effect.fn(function* (input: typeof Input.Type, id: string) {
@@ -114,7 +118,8 @@ describe.each([1280, 390])("at a width of %i", { timeout: 120_000 }, (width) => 
   it("shows the jobs behind an outage as trying, retries them all, and notices a missing runner", async () => {
     const busy = () => Array.from({ length: 99 }, () => 429)
     const statuses = { 1: busy(), 2: busy() }
-    const { entryOf, site, start, stopRunner } = await startShop(statuses)
+    // The first job's pause outlasts the test, so only the button can make that job try again.
+    const { entryOf, site, start, stopRunner } = await startShop(statuses, { 1: 600_000 })
     await Promise.all([start("first", 1), start("second", 2)])
     const [entry] = [await entryOf("first"), await entryOf("second")]
     const page = await open(`${site}#entry=${entry}`)

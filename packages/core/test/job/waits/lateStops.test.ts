@@ -27,7 +27,7 @@ const makeShop = (status?: number) => {
   const logger = Logger.layer([Logger.make(({ message }) => shop.warnings.push(String(message)))])
   const pay = Fanout.call(Pay, {}, { final: true })
   const checkout = Fanout.atomic(Effect.all([book, pay, Effect.sleep("1 day")]))
-  return { book, checkout: Effect.provide(checkout, logger), shop }
+  return { book, checkout: Effect.provide(checkout, logger), logger, pay, shop }
 }
 
 describe("a stop that meets a final call", () => {
@@ -71,6 +71,61 @@ describe("a stop that meets a final call", () => {
       assert.deepStrictEqual([shop.isBooked, shop.warnings.length], [true, 1])
     })
   )
+})
+
+// This job follows "Refuse a cancel once the payment has begun" in docs/cancel.md.
+describe.each([
+  ["succeeds", undefined],
+  ["is declined", 402],
+  ["loses its response", 504]
+])("an order that claims its row before a payment that %s", (_, status) => {
+  const cancelAt = Effect.fnUntraced(function* (millis: number, asksRow: boolean) {
+    const { book, logger, pay, shop } = makeShop(status)
+    const claim = (state: string) =>
+      Effect.sync(() => {
+        if (shop.row === "open") shop.row = state
+        return shop.row === state
+      })
+    const markCancelled = Effect.sync(() => {
+      if (["open", "cancelling"].includes(shop.row)) shop.row = "cancelled"
+    })
+    const order = Effect.gen(function* () {
+      yield* book
+      yield* Effect.sleep(500)
+      const mayPay = yield* Session.step("begin to pay", Effect.delay(claim("paying"), 500), {
+        success: Schema.Boolean
+      })
+      if (!mayPay) return yield* Effect.fail("cancelled")
+      yield* pay
+    }).pipe(
+      Fanout.atomic,
+      Effect.onInterrupt(() => Session.step("set cancelled", markCancelled, { success: Schema.Void })),
+      Effect.provide(logger)
+    )
+    const { log, run } = makeRunner()
+    const running = yield* Effect.forkChild(run(order))
+    yield* Effect.sleep(millis)
+    if (!asksRow || (yield* claim("cancelling"))) yield* Session.stop(log, "job")
+    yield* Fiber.join(running)
+    return shop
+  })
+
+  describe.each([
+    ["the customer", true],
+    ["an operator", false]
+  ])("and is cancelled by %s", (_, asksRow) => {
+    it.effect.each([250, 750])("keeps nothing after a cancel at %i ms", (millis) =>
+      Effect.map(cancelAt(millis, asksRow), ({ isBooked, isCharged, row }) =>
+        assert.deepStrictEqual([row, isBooked, isCharged], ["cancelled", false, false])
+      )
+    )
+
+    it.effect("does not say cancelled after a cancel during the payment", () =>
+      Effect.map(cancelAt(1_500, asksRow), ({ isBooked, isCharged, row }) =>
+        assert.deepStrictEqual([row, isBooked, isCharged], ["paying", status !== 402, status === undefined])
+      )
+    )
+  })
 })
 
 // This job has the shape of the example in docs/cancel.md.

@@ -15,6 +15,7 @@ import {
   describeErrorForEntry,
   type FailedWrite,
   findFailedWrite,
+  findToolOfHandledFailure,
   withDeepestCause
 } from "@toolscope/core/internal/shared/runners"
 import type { LogError } from "@toolscope/core/Log"
@@ -39,11 +40,12 @@ export const reportDefect = Effect.fnUntraced(function* (
   cause: Cause.Cause<unknown>,
   services: Context.Context<never>
 ): Effect.fn.Return<Defect, LogError, Runner> {
-  const failedWrite = yield* findFailedWrite((yield* Runner).log, id)
+  const { log } = yield* Runner
+  const failedWrite = yield* findFailedWrite(log, id)
   const withAdviceOnWrite = (text: string) =>
     failedWrite === undefined ? text : `${text}. ${adviseOnWrite(failedWrite)}`
   const why = withAdviceOnWrite(describeFailedCalls(Cause.squash(cause)) ?? description)
-  const advice = failedWrite === undefined ? ". Fix the cause, and run the job again" : ""
+  const advice = failedWrite === undefined ? `. ${adviseOnRun(yield* findToolOfHandledFailure(log, id))}` : ""
   const thrown = findDeepestError(Cause.squash(cause))
   warnOnce(`job ${id} has died: ${why}${advice}.`, {
     ...(thrown && { cause: Cause.die(toLoggableError(thrown)) }),
@@ -76,6 +78,11 @@ const describeEnd = ({ outcome, stoppedBy }: CallReport, error: unknown): string
 
 /** A promise may be rejected with a bare `{ status: 401 }`, of which the message has nothing. */
 const findWordsOf = ({ message, reason }: CallError): unknown => (reason._tag === "Rejected" ? reason.error : message)
+
+const adviseOnRun = (failedTool: string | undefined): string =>
+  failedTool === undefined
+    ? "Fix the cause, and run the job again"
+    : `Fix the cause, and run the job again. If its failed call "${failedTool}" is the cause, use Session.retry or toolscope sessions retry first, because the job has gone on after that call`
 
 const adviseOnWrite = ({ tool, whyNoRetry }: FailedWrite): string =>
   whyNoRetry === undefined

@@ -65,6 +65,7 @@ describe.concurrent("a bug", () => {
 
       assert.strictEqual(yield* messageOfRun("letter"), message)
       assert.lengthOf(findLines("job letter has died"), 1)
+      assert.isEmpty(findLines("If its failed call"))
       assert.match(findLines("job letter has died")[0]!, /at greetCustomer \(.*mending\.test\.ts.*:\d+/)
 
       customer = { timeout: "Ada" }
@@ -113,6 +114,27 @@ it.live("no run repeats a failed write, and each names the command that does", (
     yield* Session.retry((yield* Runner.Runner).log, "letter")
     assert.strictEqual(yield* Letter.runToEnd("letter", undefined), "sent")
     assert.deepStrictEqual(keys, ["wrong", "right"])
+  }).pipe(run)
+})
+
+it.live.each([
+  ["read", Contract.readOnly],
+  ["write", Contract.request()]
+] as const)("after a step in a finalizer, the log names the command that repeats a failed %s", ([_, contract]) => {
+  const ledger: Array<string> = []
+  let key = "wrong"
+  const execute = async () => (ledger.push(key), key === "wrong" ? Promise.reject({ status: 401 }) : "done")
+  const cleanUp = asStep(Effect.sync(() => String(ledger.push("clean up"))))
+  const call = Fanout.call(Tool.fromPromise("shop", { contract, execute }))
+  const { findLines, run } = serve(Effect.ensuring(call, cleanUp))
+  return Effect.gen(function* () {
+    const message = yield* messageOfRun("letter")
+    assert.include(findLines("has died")[0]!, 'If its failed call "shop" is the cause, use Session.retry')
+    key = "right"
+    assert.strictEqual(yield* messageOfRun("letter"), message)
+    yield* Session.retry((yield* Runner.Runner).log, "letter")
+    assert.strictEqual(yield* Letter.runToEnd("letter", undefined), "done")
+    assert.deepStrictEqual(ledger, ["wrong", "clean up", "right", "clean up"])
   }).pipe(run)
 })
 
